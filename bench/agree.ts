@@ -30,12 +30,15 @@ export async function run(): Promise<BenchResult> {
     const validators = Array.from({ length: VALIDATORS }, (_, n) => createMockNode(`v${n}`, n + 1, getForkHeight(n)));
     const monitor = createMockNode('monitor', 0, Number.POSITIVE_INFINITY);
     const evidence = await findAgreedBlock(0, HEIGHT, { monitor, validators, rule: 'all', clock });
-    if (evidence.end.number !== getForkHeight(0) - 1) throw new Error(`agreed on ${evidence.end.number}, not ${getForkHeight(0) - 1}`);
+    if (evidence.end.number !== getForkHeight(0) - 1)
+      throw new Error(`agreed on ${evidence.end.number}, not ${getForkHeight(0) - 1}`);
     rounds.push(evidence.rounds);
   }
   const ours = Math.max(...rounds);
   return {
-    ...{ name: 'agree', unit: 'rounds', ours },
+    name: 'agree',
+    unit: 'rounds',
+    ours,
     peer: { name: 'one block at a time', value: DIFFERING },
     ratio: ours / DIFFERING,
     limit: { name: `${MAX_ROUNDS} rounds`, value: MAX_ROUNDS },

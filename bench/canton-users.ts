@@ -23,7 +23,10 @@ export async function run(): Promise<BenchResult> {
     const perCall = await measureSecondsPerCall(origin);
     console.log(`${bytes} bytes, ${((user + system) / 1e6).toFixed(1)} s of one processor`);
     return {
-      ...{ name: 'canton-users', unit: 'seconds', ours: seconds, ratio: seconds / TARGET_SECONDS },
+      name: 'canton-users',
+      unit: 'seconds',
+      ours: seconds,
+      ratio: seconds / TARGET_SECONDS,
       peer: { name: 'what a capture may take', value: TARGET_SECONDS },
       limit: { name: 'the same number of calls by fetch, one after the other', value: perCall * PARTIES },
     };

@@ -19,8 +19,14 @@ export async function run(): Promise<BenchResult> {
     const ours = join(bundleStep(STEP, join(folder, 'ours')), 'index.mjs');
     const peer = bundleBareS3Client(join(folder, 'peer/index.mjs'));
     // Interleaved, so that other load on the machine affects both equally.
-    const rounds = Array.from({ length: ROUNDS }, () => ({ ours: measureImportTime(ours), peer: measureImportTime(peer) }));
-    const medians = { ours: computeMedian(rounds.map((each) => each.ours)), peer: computeMedian(rounds.map((each) => each.peer)) };
+    const rounds = Array.from({ length: ROUNDS }, () => ({
+      ours: measureImportTime(ours),
+      peer: measureImportTime(peer),
+    }));
+    const medians = {
+      ours: computeMedian(rounds.map((each) => each.ours)),
+      peer: computeMedian(rounds.map((each) => each.peer)),
+    };
     return {
       name: 'cold-import',
       unit: 'ms',
@@ -40,7 +46,12 @@ function bundleBareS3Client(outfile: string): string {
       contents: "export { S3Client, PutObjectCommand } from '@aws-sdk/client-s3'",
       resolveDir: import.meta.dirname,
     },
-    ...{ outfile, bundle: true, platform: 'node', target: 'node24', format: 'esm', mainFields: ['module', 'main'] },
+    outfile,
+    bundle: true,
+    platform: 'node',
+    target: 'node24',
+    format: 'esm',
+    mainFields: ['module', 'main'],
     minify: true,
   });
   return outfile;
@@ -55,14 +66,14 @@ function measureImportTime(file: string): number {
 
 /** The environment variables that the handler reads at cold start. */
 const environment = {
-  ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'network', VAULT_ACCOUNT: '111111111111' },
+  VAULT_BUCKET: 'bucket',
+  VAULT_PREFIX: 'network',
+  VAULT_ACCOUNT: '111111111111',
   VAULT_LOCK: '{"mode":"GOVERNANCE","recordDays":365,"artifactDays":14}',
-  ...{
-    CAPTURES: '{}',
-    DUMP_PLACES: '{}',
-    ENVELOPE_KEY: 'arn:aws:kms:eu-central-1:111111111111:key/1',
-    COPIED_ELSEWHERE: 'no',
-  },
+  CAPTURES: '{}',
+  DUMP_PLACES: '{}',
+  ENVELOPE_KEY: 'arn:aws:kms:eu-central-1:111111111111:key/1',
+  COPIED_ELSEWHERE: 'no',
 };
 
 function computeMedian(values: readonly number[]): number {

@@ -6,7 +6,7 @@ import { type Destination, MemberUnavailable } from '../src/core/members/deliver
 import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import type { BenchResult } from './result.ts';
 import { createChainVault, MemberFolders } from './support/member-folders.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const PAIRS = Number(process.env['ROUNDS'] ?? 5);
@@ -32,7 +32,8 @@ export async function run(): Promise<BenchResult> {
       const end = new AbortController();
       const getUniqueName = (name: string) => `${name}-${kind.length}-${round}`;
       const names = [...HEALTHY, ...(kind === 'nine' ? [] : [DEAD])].map(getUniqueName);
-      const createMock = (member: string) => (member.startsWith(DEAD) ? createHangingDestination(end.signal) : createThrottledDestination());
+      const createMock = (member: string) =>
+        member.startsWith(DEAD) ? createHangingDestination(end.signal) : createThrottledDestination();
       const members = new MemberFolders(vault, join(folder, 'sinks'), names, createMock);
       await members.join();
       let delivery: Promise<unknown> = Promise.resolve();
@@ -50,11 +51,15 @@ export async function run(): Promise<BenchResult> {
       await delivery;
       return elapsed;
     });
-    const [nine, ten] = [computeMedian(seconds.nine), computeMedian(seconds['nine and a dead one'])];
+    const nine = computeMedian(seconds.nine);
+    const ten = computeMedian(seconds['nine and a dead one']);
     const ratios = seconds.nine.map((value, n) => (seconds['nine and a dead one'][n] ?? Number.NaN) / value);
     console.log(`ratios of the pairs: ${ratios.map((each) => each.toFixed(3)).join(', ')}`);
     return {
-      ...{ name: 'dead-member', unit: 's', ours: ten, ratio: computeMedian(ratios) },
+      name: 'dead-member',
+      unit: 's',
+      ours: ten,
+      ratio: computeMedian(ratios),
       peer: { name: 'the nine alone', value: nine },
       limit: { name: `${MAX_RATIO} × the nine alone`, value: MAX_RATIO * nine },
     };
@@ -71,7 +76,8 @@ function createThrottledDestination(): Destination {
     return setTimeout(Math.max(1, free - performance.now()), undefined, { signal });
   };
   return {
-    ...{ url: 'file:///line', check: async () => [] },
+    url: 'file:///line',
+    check: async () => [],
     put: async (_item, body, signal) => {
       for await (const chunk of body()) await waitForLink(chunk.length / LINK.rate, signal);
       await setTimeout(LINK.answer * 1000, undefined, { signal });

@@ -3,9 +3,9 @@ import { createS3Destination } from '../src/aws/members/s3-destination.ts';
 import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
 import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
-import { Instant, getMemberPrefix, NetworkName } from '../src/core/names.ts';
+import { getMemberPrefix, Instant, NetworkName } from '../src/core/names.ts';
 import { deliver } from '../src/vault/members/deliver.ts';
-import { updateMember, readMembers } from '../src/vault/members/members.ts';
+import { readMembers, updateMember } from '../src/vault/members/members.ts';
 import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
 import { OWNER } from '../test/fakes/aws/s3-memory.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
@@ -45,22 +45,32 @@ export async function run(): Promise<BenchResult> {
     const callsPerObject = (sumCalls(calls) / objects).toFixed(2);
     const text = [...calls].map(([operation, count]) => `${operation} ${count}`).join(', ');
     const shape = `${each.filesAManifest} files a manifest, ${each.files} files, ${each.members} members`;
-    console.log(`${shape.padEnd(46)} ${callsPerFile.toFixed(2)} a file and member, ${callsPerObject} an object: ${text}`);
+    console.log(
+      `${shape.padEnd(46)} ${callsPerFile.toFixed(2)} a file and member, ${callsPerObject} an object: ${text}`,
+    );
     if (each.filesAManifest === 100) maxCalls = Math.max(maxCalls, callsPerFile);
   }
   for (const filesAManifest of [1, 100]) {
-    const minutes = await estimateBackfillMinutes({ filesAManifest, files: filesAManifest === 1 ? 200 : 1_000, members: 1 });
+    const minutes = await estimateBackfillMinutes({
+      filesAManifest,
+      files: filesAManifest === 1 ? 200 : 1_000,
+      members: 1,
+    });
     const shape = `a new member's ${BACKFILL} files, ${filesAManifest} a manifest`;
     console.log(`${shape}: ${minutes.toFixed(1)} minutes, if a copy takes ${COPY} s and any other call ${CALL} s`);
   }
   return {
-    ...{ name: 'deliver-calls', unit: 'calls a file and member', ours: maxCalls, ratio: maxCalls / MAX_CALLS_PER_FILE },
+    name: 'deliver-calls',
+    unit: 'calls a file and member',
+    ours: maxCalls,
+    ratio: maxCalls / MAX_CALLS_PER_FILE,
     peer: { name: 'the goal', value: MAX_CALLS_PER_FILE },
     limit: { name: 'one copy', value: 1 },
   };
 }
 
-const sumCalls = (calls: ReadonlyMap<string, number>): number => [...calls.values()].reduce((all, count) => all + count, 0);
+const sumCalls = (calls: ReadonlyMap<string, number>): number =>
+  [...calls.values()].reduce((all, count) => all + count, 0);
 
 /** Extrapolates a backfill's duration from the assumed latencies or S3's rate limits, whichever is slower. */
 async function estimateBackfillMinutes(shape: (typeof CASES)[number]): Promise<number> {
@@ -78,14 +88,18 @@ interface CallCounts {
   readonly seconds: number;
 }
 
-async function countDeliveryCalls({ filesAManifest, files, members }: (typeof CASES)[number], waits = false): Promise<CallCounts> {
+async function countDeliveryCalls(
+  { filesAManifest, files, members }: (typeof CASES)[number],
+  waits = false,
+): Promise<CallCounts> {
   const fake = await startFaultyS3();
   const clientOptions = {
     region: 'eu-central-1',
     endpoint: fake.endpoint,
     credentials: { accessKeyId: 'a', secretAccessKey: 'b' },
   };
-  const [client, ours] = [createMemberS3Client(clientOptions), createS3Client(clientOptions)];
+  const client = createMemberS3Client(clientOptions);
+  const ours = createS3Client(clientOptions);
   try {
     const source = { client: ours, bucket: 'vault', prefix: 'acme/', account: OWNER };
     const vault = createS3Vault(source);
@@ -97,10 +111,24 @@ async function countDeliveryCalls({ filesAManifest, files, members }: (typeof CA
     const clock = { now: () => new Date() };
     const createDestination = ({ member }: Member) => {
       const prefix = getMemberPrefix(NETWORK, member);
-      const to = { client, bucket: member, account: OWNER, region: clientOptions.region, prefix, source: { ...source, client } };
+      const to = {
+        client,
+        bucket: member,
+        account: OWNER,
+        region: clientOptions.region,
+        prefix,
+        source: { ...source, client },
+      };
       return createS3Destination(to, clock);
     };
-    const registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf: createDestination, signer: unprovenSigner };
+    const registry = {
+      vault,
+      clock,
+      network: NETWORK,
+      by: 'a benchmark',
+      destinationOf: createDestination,
+      signer: unprovenSigner,
+    };
     const destination = { kind: 'bucket', region: clientOptions.region, account: OWNER } as const;
     for (let n = 0; n < members; n++) {
       const member = MemberId.parse(`bank-${n}`);

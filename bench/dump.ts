@@ -31,11 +31,16 @@ export async function run(): Promise<BenchResult> {
       seconds.ours.push(await measureSeconds(() => dumpToVault(server, join(folder, `vault-${round}`))));
       if (peer !== undefined) seconds.peer.push(await measureSeconds(peer));
     }
-    const [ours, limit, other] = [computeMedian(seconds.ours), computeMedian(seconds.limit), computeMedian(seconds.peer)];
+    const ours = computeMedian(seconds.ours);
+    const limit = computeMedian(seconds.limit);
+    const other = computeMedian(seconds.peer);
     const memory = Math.round(process.resourceUsage().maxRSS / 1024);
     console.error(`ours takes ${(ours / limit).toFixed(2)} times the limit; this process was ${memory} MB at most`);
     return {
-      ...{ name: 'dump', unit: 's', ours, ratio: ours / other },
+      name: 'dump',
+      unit: 's',
+      ours,
+      ratio: ours / other,
       peer: { name: peer === undefined ? 'pgBackRest (not installed)' : 'pgBackRest, zstd and AES', value: other },
       limit: { name: 'pg_dump -Fc -Z0 to nowhere', value: limit },
     };
@@ -87,7 +92,12 @@ function preparePgBackRest(server: ThrowawayPostgres, folder: string): (() => vo
   const formatSettings = (values: object) => Object.entries(values).map(([name, value]) => `${name}=${value}\n`);
   writeFileSync(
     config,
-    ['[global]\n', ...formatSettings({ ...global, ...more, 'repo1-retention-full': 1 }), '[b]\n', ...formatSettings(stanza)].join(''),
+    [
+      '[global]\n',
+      ...formatSettings({ ...global, ...more, 'repo1-retention-full': 1 }),
+      '[b]\n',
+      ...formatSettings(stanza),
+    ].join(''),
   );
   for (const path of [folder, home, config, ...paths]) chownSync(path, uid, gid);
   const call = (...args: string[]) => {

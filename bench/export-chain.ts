@@ -49,7 +49,9 @@ export async function run(): Promise<BenchResult> {
     if (small === undefined) throw new Error('nothing was measured');
     const slower = Math.min(small.fetched, small.verified);
     return {
-      ...{ name: 'export-chain', unit: 'blocks/s', ours: small.exported },
+      name: 'export-chain',
+      unit: 'blocks/s',
+      ours: small.exported,
       peer: { name: 'the slower of fetching alone and verifying alone', value: slower },
       ratio: Math.min(...results.map(({ ratio }) => ratio)),
       limit: { name: `${MIN_RATIO} × the slower`, value: MIN_RATIO * slower },
@@ -76,7 +78,9 @@ async function measureRates(chain: ToyChain, folder: string): Promise<Rates> {
     for (let n = 0; n < ROUNDS; n++) {
       rounds.push({
         fetched: await measureBlockRate(chain, () => drain(node.streamBlocks(0, chain.blocks.length - 1))),
-        verified: await measureBlockRate(chain, async () => drain(verifyChainBlocks(chain, streamBlocksFromMemory(chain)).bytes)),
+        verified: await measureBlockRate(chain, async () =>
+          drain(verifyChainBlocks(chain, streamBlocksFromMemory(chain)).bytes),
+        ),
         exported: await measureBlockRate(chain, () => exportChainToFolder(chain, node, folder)),
       });
     }

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import type { BenchResult } from './result.ts';
 import { createChainVault } from './support/member-folders.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
@@ -29,7 +29,10 @@ export async function run(): Promise<BenchResult> {
     await createChainVault(join(folder, 'vault'), SHAPE);
     const hasRclone = spawnSync('rclone', ['version']).status === 0;
     if (hasRclone)
-      await writeFile(join(folder, SUMS), (await runRclone(['hashsum', 'SHA256', ...CHAIN, join(folder, 'vault')])).text);
+      await writeFile(
+        join(folder, SUMS),
+        (await runRclone(['hashsum', 'SHA256', ...CHAIN, join(folder, 'vault')])).text,
+      );
     const kinds = KINDS.filter((kind) => hasRclone || !kind.startsWith('rclone'));
     const durable: Partial<Record<Kind, number[]>> = {};
     const busy: Partial<Record<Kind, number[]>> = {};
@@ -44,10 +47,17 @@ export async function run(): Promise<BenchResult> {
       return taken;
     });
     printFigures(kinds, { seconds, durable, busy });
-    const [ours, limit] = [computeMedian(seconds.ours), computeMedian(seconds.limit)];
-    const peer = Math.min(computeMedian(seconds['rclone in turn'] ?? []), computeMedian(seconds['rclone at once'] ?? []));
+    const ours = computeMedian(seconds.ours);
+    const limit = computeMedian(seconds.limit);
+    const peer = Math.min(
+      computeMedian(seconds['rclone in turn'] ?? []),
+      computeMedian(seconds['rclone at once'] ?? []),
+    );
     return {
-      ...{ name: 'fanout', unit: 's', ours, ratio: ours / peer },
+      name: 'fanout',
+      unit: 's',
+      ours,
+      ratio: ours / peer,
       peer: { name: hasRclone ? 'five rclone copies, the better way' : 'rclone (not installed)', value: peer },
       limit: { name: 'one read, five durable writes', value: limit },
     };
@@ -85,7 +95,8 @@ async function measureFanOut(kind: Kind, { folder, sinks, round }: Work): Promis
   }
   let processors = 0;
   const taken = await measureSeconds(async () => {
-    processors = (await runRclone(['hashsum', 'SHA256', '--checkfile', join(folder, SUMS), ...CHAIN, vault])).processors;
+    processors = (await runRclone(['hashsum', 'SHA256', '--checkfile', join(folder, SUMS), ...CHAIN, vault]))
+      .processors;
     processors += await copyWithRclone(vault, sinks, kind === 'rclone at once');
   });
   return { taken, processors };

@@ -12,9 +12,13 @@ export async function run(): Promise<BenchResult> {
     bare.push(measureNodeMilliseconds(['-e', '0']));
     ours.push(measureNodeMilliseconds([program, '--help']));
   }
-  const [oursMedian, peer] = [computeMedian(ours), computeMedian(bare)];
+  const oursMedian = computeMedian(ours);
+  const peer = computeMedian(bare);
   return {
-    ...{ name: 'help', unit: 'ms', ours: oursMedian, ratio: oursMedian / peer },
+    name: 'help',
+    unit: 'ms',
+    ours: oursMedian,
+    ratio: oursMedian / peer,
     peer: { name: 'node -e 0', value: peer },
     limit: { name: 'what feels immediate', value: 150 },
   };

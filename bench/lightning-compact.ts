@@ -47,9 +47,13 @@ export async function run(): Promise<BenchResult> {
     console.log(`${VERSIONS} versions became a snapshot in ${seconds.toFixed(1)} s, at most ${LIMITS.seconds} s`);
     printPercentiles('meanwhile', during);
     printPercentiles('without a compaction', after);
-    const [ours, peer] = [Math.max(...during), Math.max(...after)];
+    const ours = Math.max(...during);
+    const peer = Math.max(...after);
     return {
-      ...{ name: 'lightning-compact', unit: 'ms', ours, ratio: ours / peer },
+      name: 'lightning-compact',
+      unit: 'ms',
+      ours,
+      ratio: ours / peer,
       peer: { name: 'the same without a compaction', value: peer },
       limit: { name: 'the goal', value: LIMITS.wait },
     };

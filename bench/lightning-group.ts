@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Replica } from '../src/features/lightning/connect.ts';
 import type { BenchResult } from './result.ts';
 import { buildKilobyteWrite, startReplica } from './support/lightning.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 const NODES = 16;
 const ROUNDS = 7;
@@ -31,9 +31,13 @@ export async function run(): Promise<BenchResult> {
       return (writing.length * WRITES) / (await measureSeconds(() => Promise.all(writing.map(write))));
     });
     await Promise.all(nodes.map((node) => node.close()));
-    const [one, all] = [computeMedian(rates.one), computeMedian(rates.all)];
+    const one = computeMedian(rates.one);
+    const all = computeMedian(rates.all);
     return {
-      ...{ name: 'lightning-group', unit: 'writes/s', ours: all, ratio: all / one },
+      name: 'lightning-group',
+      unit: 'writes/s',
+      ours: all,
+      ratio: all / one,
       peer: { name: 'one node alone', value: one },
       limit: { name: `${MIN_RATIO} × one node alone`, value: MIN_RATIO * one },
     };

@@ -2,14 +2,14 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { listLogFiles, getLogPath } from '../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../src/features/lightning/log/files.ts';
 import { FAST_PRAGMAS, rebuildDatabase } from '../src/features/lightning/log/rebuild.ts';
 import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
 import type { Write } from '../src/features/lightning/ports.ts';
 import { arePragmas, packStatements } from '../src/features/lightning/statements.ts';
 import { RECORDINGS, recordedWrites } from '../test/features/lightning/log/recordings.ts';
 import type { BenchResult } from './result.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = 7;
@@ -29,12 +29,20 @@ export async function run(): Promise<BenchResult> {
     writeFileSync(getLogPath(log, 1), Buffer.concat(writes.map(encodeWrite)));
     const seconds = await measureInterleaved(ROUNDS, ['ours', 'bare'], (kind, round) => {
       const to = join(folder, `${kind}-${round}`);
-      return measureSeconds(() => (kind === 'ours' ? rebuildDatabase({ folder: log, files: listLogFiles(log), to }) : replayWithBareSqlite(to, writes)));
+      return measureSeconds(() =>
+        kind === 'ours'
+          ? rebuildDatabase({ folder: log, files: listLogFiles(log), to })
+          : replayWithBareSqlite(to, writes),
+      );
     });
     const statements = writes.reduce((sum, each) => sum + each.statements.length, 0);
-    const [ours, other] = [statements / computeMedian(seconds.ours), statements / computeMedian(seconds.bare)];
+    const ours = statements / computeMedian(seconds.ours);
+    const other = statements / computeMedian(seconds.bare);
     return {
-      ...{ name: 'lightning-rebuild', unit: 'statements/s', ours, ratio: ours / other },
+      name: 'lightning-rebuild',
+      unit: 'statements/s',
+      ours,
+      ratio: ours / other,
       peer: { name: 'node:sqlite alone', value: other },
       limit: { name: `${MIN_RATIO} × node:sqlite alone`, value: MIN_RATIO * other },
     };

@@ -41,12 +41,16 @@ export async function run(): Promise<BenchResult> {
       }
     }
     await node.close();
-    const [p50, peer] = [computePercentile(ours, 0.5), computePercentile(bare, 0.5)];
+    const p50 = computePercentile(ours, 0.5);
+    const peer = computePercentile(bare, 0.5);
     console.log(
       `p99 ${computePercentile(ours, 0.99).toFixed(1)} ms, and ${computePercentile(bare, 0.99).toFixed(1)} of the bucket alone`,
     );
     return {
-      ...{ name: 'lightning-vault', unit: 'ms', ours: p50, ratio: p50 / peer },
+      name: 'lightning-vault',
+      unit: 'ms',
+      ours: p50,
+      ratio: p50 / peer,
       peer: { name: 'a conditional write alone', value: peer },
       limit: { name: 'the goal', value: MAX_LATENCY_MS },
     };

@@ -45,9 +45,13 @@ export async function run(): Promise<BenchResult> {
     printPercentiles('a sync alone', floor);
     printPercentiles('the reference protocol', peer);
     console.log(`limits                   p50 ${MAX_LATENCY_MS.p50}, p99 ${MAX_LATENCY_MS.p99} ms`);
-    const [p50, other] = [computePercentile(ours, 0.5), computePercentile(peer, 0.5)];
+    const p50 = computePercentile(ours, 0.5);
+    const other = computePercentile(peer, 0.5);
     return {
-      ...{ name: 'lightning-write', unit: 'ms', ours: p50, ratio: p50 / other },
+      name: 'lightning-write',
+      unit: 'ms',
+      ours: p50,
+      ratio: p50 / other,
       peer: { name: 'the reference protocol, without a sync', value: other },
       limit: { name: 'a sync alone', value: computePercentile(floor, 0.5) },
     };

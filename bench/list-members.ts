@@ -4,7 +4,7 @@ import { type Member, MemberId } from '../src/core/members/members.ts';
 import { Instant, NetworkName } from '../src/core/names.ts';
 import type { Vault } from '../src/core/vault.ts';
 import { deliver } from '../src/vault/members/deliver.ts';
-import { updateMember, readMembers } from '../src/vault/members/members.ts';
+import { readMembers, updateMember } from '../src/vault/members/members.ts';
 import { readBackMember } from '../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
@@ -40,7 +40,10 @@ export async function run(): Promise<BenchResult> {
   const found = await look(
     {},
     {
-      ...{ vault: withLatency(vault, counted), clock, network: NETWORK, listBusyMembers: async () => new Set<string>() },
+      vault: withLatency(vault, counted),
+      clock,
+      network: NETWORK,
+      listBusyMembers: async () => new Set<string>(),
       journal: { note: () => {}, failure: () => {} },
       serves: () => true,
       wait: async () => {},
@@ -51,7 +54,10 @@ export async function run(): Promise<BenchResult> {
   console.log(`${found.members} members, ${counted.calls} calls of ${CALL_MS} ms, ${lines} values measured`);
   console.log(`${found.pages.flat().length} listed for their deliveries; there are more: ${found.more}`);
   return {
-    ...{ name: 'list-members', unit: 'seconds', ours: seconds, ratio: seconds / TIMEOUT_SECONDS },
+    name: 'list-members',
+    unit: 'seconds',
+    ours: seconds,
+    ratio: seconds / TIMEOUT_SECONDS,
     peer: { name: 'what the step may take', value: TIMEOUT_SECONDS },
     limit: { name: `the same calls, ${CONCURRENCY} at once`, value: (counted.calls * CALL_MS) / 1000 / CONCURRENCY },
   };

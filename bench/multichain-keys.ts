@@ -34,7 +34,10 @@ export async function run(): Promise<BenchResult> {
     for (const { address } of keys) await dumpPrivateKey(slow.origin, address);
   });
   return {
-    ...{ name: 'multichain-keys', unit: 's', ours, ratio: ours / oneByOne },
+    name: 'multichain-keys',
+    unit: 's',
+    ours,
+    ratio: ours / oneByOne,
     peer: { name: 'dumpprivkey, one address after the other', value: oneByOne },
     limit: { name: `${ADDRESSES} addresses`, value: 20 },
   };
@@ -52,7 +55,8 @@ async function runBackup(rpc: string): Promise<void> {
     );
     const program = join(import.meta.dirname, '../dist/ledgerhold.js');
     const child = spawn(process.execPath, [program, 'backup', '--quiet'], {
-      ...{ cwd, stdio: ['ignore', 'ignore', 'inherit'] },
+      cwd,
+      stdio: ['ignore', 'ignore', 'inherit'],
       env: { ...process.env, RPC_PASSWORD: PASSWORD },
     });
     const [status] = (await once(child, 'exit')) as [number | null];

@@ -8,10 +8,10 @@ import { storePieces } from '../src/features/backup/capture/pieces.ts';
 import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { sha256 } from '../src/io/digest.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
-import { REQUIRED_ENTRIES, listArchiveChunks } from '../src/protocols/multichain/state/files.ts';
+import { listArchiveChunks, REQUIRED_ENTRIES } from '../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/reading.ts';
 import type { BenchResult } from './result.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 /** To use another size: MEGABYTES=10240 node --run bench -- multichain-state. */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 512);
@@ -49,9 +49,13 @@ export async function run(): Promise<BenchResult> {
     // Read peak memory before the mock replica is loaded, so that its memory is not counted.
     const memory = Math.round(process.resourceUsage().maxRSS / 1024);
     console.error(`this process was ${memory} MB at most; ${await measureReplicaDowntime()}`);
-    const [ours, peer] = [MEGABYTES / computeMedian(seconds.ours), MEGABYTES / computeMedian(seconds.peer)];
+    const ours = MEGABYTES / computeMedian(seconds.ours);
+    const peer = MEGABYTES / computeMedian(seconds.peer);
     return {
-      ...{ name: 'multichain-state', unit: 'MiB/s', ours, ratio: ours / peer },
+      name: 'multichain-state',
+      unit: 'MiB/s',
+      ours,
+      ratio: ours / peer,
       peer: { name: 'tar | zstd -1', value: peer },
       limit: { name: `${MIN_RATIO} × that`, value: MIN_RATIO * peer },
     };
@@ -71,9 +75,14 @@ async function measureReplicaDowntime(): Promise<string> {
 }
 
 const order = {
-  ...{ network: NetworkName.parse('bench'), node: NodeName.parse('replica'), slot: Slot.parse('bench') },
-  ...{ fence: Fence.parse(1), component: ComponentName.parse('state'), role: 'state' },
-  ...{ prefix: 'sets/replica/runs/bench/1/', protocol: 'multichain' },
+  network: NetworkName.parse('bench'),
+  node: NodeName.parse('replica'),
+  slot: Slot.parse('bench'),
+  fence: Fence.parse(1),
+  component: ComponentName.parse('state'),
+  role: 'state',
+  prefix: 'sets/replica/runs/bench/1/',
+  protocol: 'multichain',
 };
 
 /** Writes fake block files. As in real blocks, two thirds of the bytes (hashes, signatures) are incompressible. */

@@ -21,9 +21,15 @@ interface PartOptions {
 function buildPart({ node, role, lost = false, after, scopes }: PartOptions): Part {
   const buildState = (choice: State['choice'], n: number): State => {
     const at = n * BETWEEN_MS + after;
-    return { choice, at, reading: { status: 'known', role, identity: null, counters: buildCounters(at, role, scopes) } };
+    return {
+      choice,
+      at,
+      reading: { status: 'known', role, identity: null, counters: buildCounters(at, role, scopes) },
+    };
   };
-  const sets = Array.from({ length: SETS }, (_, n) => buildState({ kind: 'set', set: `${node}/${SETS - n}` }, SETS - n));
+  const sets = Array.from({ length: SETS }, (_, n) =>
+    buildState({ kind: 'set', set: `${node}/${SETS - n}` }, SETS - n),
+  );
   return { id: `${node}/${role}`, node, role, states: lost ? sets : [buildState({ kind: 'stay' }, SETS + 1), ...sets] };
 }
 
@@ -44,7 +50,8 @@ const buildBankParts = (scopes: readonly string[]): Part[] =>
     buildPart({ node, role: 'app', after: n * 60_000 - 10, scopes: [], lost: n === 2 }),
   ]);
 
-const [one, two] = ['sync-1', 'sync-2'] as const;
+const one = 'sync-1';
+const two = 'sync-2';
 const buildSequencerPart = (node: string, after: number): Part =>
   buildPart({ node, role: 'sequencer', after, scopes: [node], lost: true });
 const mediator = buildPart({ node: one, role: 'mediator', after: 5, scopes: [one] });
@@ -70,7 +77,9 @@ export async function run(): Promise<BenchResult> {
   const compared = TOPOLOGIES.reduce((count, parts) => count + compareAll(parts), 0);
   const peer = (performance.now() - before) / 1000;
   return {
-    ...{ name: 'restore-plan', unit: 's', ours },
+    name: 'restore-plan',
+    unit: 's',
+    ours,
     peer: { name: `${compared} comparisons`, value: peer },
     ratio: ours / peer,
     limit: { name: `${LIMIT_SECONDS} s for ${SETS} sets of each`, value: LIMIT_SECONDS },
@@ -79,7 +88,8 @@ export async function run(): Promise<BenchResult> {
 
 function compareAll(parts: readonly Part[]): number {
   const positions = parts.map(({ states }) => states.map(({ at }) => BigInt(at)));
-  let [compared, ahead] = [0, 0];
+  let compared = 0;
+  let ahead = 0;
   for (const [index, mine] of positions.entries()) {
     for (const others of positions.slice(index + 1)) {
       for (const one of mine) for (const other of others) if (one > other) ahead += 1;

@@ -11,7 +11,7 @@ import { createFolderVault } from '../src/local/folder-vault.ts';
 import { openArtifact, storeArtifact } from '../src/vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
-import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 
 const ROUNDS = 3;
 
@@ -34,7 +34,12 @@ export async function run(): Promise<BenchResult> {
     const restoreManually = async (database: string) =>
       void execFileSync(
         'sh',
-        ['-ec', 'age -d -i "$1" "$2" | zstd -dc | "$3" --exit-on-error --no-owner -d "$4"', 'sh', ...buildArgv(database)],
+        [
+          '-ec',
+          'age -d -i "$1" "$2" | zstd -dc | "$3" --exit-on-error --no-owner -d "$4"',
+          'sh',
+          ...buildArgv(database),
+        ],
         { stdio: ['ignore', 'ignore', 'inherit'] },
       );
     const buildArgv = (database: string) => [
@@ -46,9 +51,13 @@ export async function run(): Promise<BenchResult> {
     const seconds = await measureInterleaved(ROUNDS, ['byHand', 'ours'], (kind, round) =>
       measureInNewDatabase(server, `${kind.toLowerCase()}_${round}`, kind === 'ours' ? ours : restoreManually),
     );
-    const [oursMedian, peer] = [computeMedian(seconds.ours), computeMedian(seconds.byHand)];
+    const oursMedian = computeMedian(seconds.ours);
+    const peer = computeMedian(seconds.byHand);
     return {
-      ...{ name: 'restore', unit: 's', ours: oursMedian, ratio: oursMedian / peer },
+      name: 'restore',
+      unit: 's',
+      ours: oursMedian,
+      ratio: oursMedian / peer,
       peer: { name: 'age -d | zstd -d | pg_restore', value: peer },
       limit: { name: '1.1 × by hand', value: 1.1 * peer },
     };

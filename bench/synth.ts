@@ -29,9 +29,13 @@ export async function run(): Promise<BenchResult> {
       ours: measureNodeSeconds(['bin/app.ts'], { CDK_CONTEXT_JSON: context, CDK_OUTDIR: join(folder, `ours-${n}`) }),
       bare: measureNodeSeconds(['--input-type=module', '-e', BARE], { CDK_OUTDIR: join(folder, `bare-${n}`) }),
     }));
-    const [ours, peer] = [computeMedian(rounds.map((each) => each.ours)), computeMedian(rounds.map((each) => each.bare))];
+    const ours = computeMedian(rounds.map((each) => each.ours));
+    const peer = computeMedian(rounds.map((each) => each.bare));
     return {
-      ...{ name: 'synth', unit: 's', ours, ratio: ours / peer },
+      name: 'synth',
+      unit: 's',
+      ours,
+      ratio: ours / peer,
       peer: { name: 'a CDK app with one bucket', value: peer },
       limit: { name: `${NODES} nodes within`, value: 15 },
     };
@@ -42,7 +46,8 @@ export async function run(): Promise<BenchResult> {
 
 function buildNetworkConfig() {
   const nodes = Array.from({ length: NODES }, (_, n) => ({
-    ...{ name: `participant-${n}`, protocol: 'canton' },
+    name: `participant-${n}`,
+    protocol: 'canton',
     components: { participant: { rds: `participant-${n}` }, mediator: { rds: `mediator-${n}` } },
   }));
   const storage = { vault: { folder: './vault' }, encryption: 'none', signing: { keyFile: './key.pem' } };

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../src/core/members/delivery.ts';
-import type { ManifestUnit } from '../src/core/members/verify-receipts.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
+import type { ManifestUnit } from '../src/core/members/verify-receipts.ts';
 import { Instant, NetworkName, Seq } from '../src/core/names.ts';
 import { sha256 } from '../src/io/digest.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
@@ -38,22 +38,32 @@ export async function run(): Promise<BenchResult> {
     }
     const checkpoints = keptHere(() => NOW);
     const measureVerify = async (): Promise<{ readonly seconds: number; readonly isSince: boolean }> => {
-      const [began, cpu] = [performance.now(), process.cpuUsage()];
-      const options = { vault: createFolderVault(folder), publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+      const began = performance.now();
+      const cpu = process.cpuUsage();
+      const options = {
+        vault: createFolderVault(folder),
+        publicKeys: [publicKey],
+        protocolNamed: getProtocol,
+        depth: 'bytes',
+      } as const;
       const report = await verifySinceCheckpoint({ ...options, newest: true }, checkpoints);
       if (report.status !== 'proven' || report.members.length !== MEMBERS)
         throw new Error(`${report.status}, not proven`);
       const { user, system } = process.cpuUsage(cpu);
-      const [seconds, isSince] = [(performance.now() - began) / 1000, report.checkpoint !== undefined];
+      const seconds = (performance.now() - began) / 1000;
+      const isSince = report.checkpoint !== undefined;
       console.log(
         `${isSince ? 'with' : 'without'} a checkpoint: ${((user + system) / 1e6).toFixed(2)} s of processor time`,
       );
       return { seconds, isSince };
     };
-    const [full, again] = [await measureVerify(), await measureVerify()];
+    const full = await measureVerify();
+    const again = await measureVerify();
     if (!again.isSince) throw new Error('the checkpoint was not used');
     return {
-      ...{ name: 'verify-again', unit: 's', ours: again.seconds },
+      name: 'verify-again',
+      unit: 's',
+      ours: again.seconds,
       peer: { name: `the same ${objects.size} files, all read`, value: full.seconds },
       ratio: again.seconds / full.seconds,
       limit: { name: `${LIMIT_SECONDS} s for ${RUNS} runs and ${MEMBERS} members`, value: LIMIT_SECONDS },
@@ -63,8 +73,12 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-async function buildFilledVault(): Promise<{ readonly objects: ReadonlyMap<string, Uint8Array>; readonly publicKey: string }> {
-  const [vault, signer] = [new MemoryVault(), newToySigner()];
+async function buildFilledVault(): Promise<{
+  readonly objects: ReadonlyMap<string, Uint8Array>;
+  readonly publicKey: string;
+}> {
+  const vault = new MemoryVault();
+  const signer = newToySigner();
   const publicKey = await signer.publicKeyPem();
   const registry = { vault, clock: { now: () => NOW }, network: NETWORK, by: 'a benchmark' };
   const members: Member[] = [];
@@ -76,7 +90,12 @@ async function buildFilledVault(): Promise<{ readonly objects: ReadonlyMap<strin
   }
   const history = new ToyHistory(vault, signer);
   for (let run = 0; run < RUNS; run++) await history.seal(Buffer.from(`${run}`));
-  const { reached } = await verifyVault({ vault, publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'structure' });
+  const { reached } = await verifyVault({
+    vault,
+    publicKeys: [publicKey],
+    protocolNamed: getProtocol,
+    depth: 'structure',
+  });
   const batches = Map.groupBy(reached.units, ({ seq }) => Math.ceil(seq / RUNS_PER_DELIVERY));
   const parts = [...batches.values()].map((units) => buildReceiptPart(vault, units));
   for (const member of members) {

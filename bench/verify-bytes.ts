@@ -28,7 +28,9 @@ export async function run(): Promise<BenchResult> {
     }
     const best = { ours: Math.max(...ours), peer: Math.max(...peer) };
     return {
-      ...{ name: 'verify-bytes', unit: 'MB/s', ours: best.ours },
+      name: 'verify-bytes',
+      unit: 'MB/s',
+      ours: best.ours,
       peer: { name: 'sha256sum', value: best.peer },
       ratio: best.ours / best.peer,
       limit: { name: '0.8 × sha256sum', value: 0.8 * best.peer },

@@ -40,7 +40,9 @@ export async function run(): Promise<BenchResult> {
     console.log(`two threads                              ${(best.two / best.one).toFixed(2)} × one`);
     console.log(`${LARGE.transactions} transactions a block, one thread        ${best.heavy.toFixed(0)} MB/s`);
     return {
-      ...{ name: 'verify-chain', unit: 'blocks/s', ours: best.one },
+      name: 'verify-chain',
+      unit: 'blocks/s',
+      ours: best.one,
       peer: { name: '@ethereumjs/block, hashes alone', value: best.peer },
       ratio: best.one / best.peer,
       limit: { name: `${MIN_RATIO} × @ethereumjs/block`, value: MIN_RATIO * best.peer },
@@ -74,8 +76,11 @@ async function measureVerifyRates(files: TwoFiles, threads: number): Promise<{ b
     files.map((file) => ({ file, rule: 'auto' })),
     {
       module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
-      ...{ threads, signal: new AbortController().signal },
-      ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
+      threads,
+      signal: new AbortController().signal,
+      onStart: () => {},
+      onProgress: () => {},
+      onEnd: () => {},
       toError: (_task, { message }) => new Error(message),
     },
   );

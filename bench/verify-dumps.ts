@@ -9,7 +9,7 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgr
 import { openSession } from '../src/io/postgres/sessions/session.ts';
 import { canton } from '../src/protocols/canton/canton.ts';
 import type { BenchResult } from './result.ts';
-import { measureInterleaved, computeMedian } from './support/rounds.ts';
+import { computeMedian, measureInterleaved } from './support/rounds.ts';
 
 const ROUNDS = 5;
 const CHUNK_BYTES = 1 << 20;
@@ -51,9 +51,14 @@ export async function run(): Promise<BenchResult> {
       await work[kind]();
       return (performance.now() - started) / 1000;
     });
-    const [ours, peer, limit] = [computeMedian(seconds.ours), computeMedian(seconds.peer), computeMedian(seconds.limit)];
+    const ours = computeMedian(seconds.ours);
+    const peer = computeMedian(seconds.peer);
+    const limit = computeMedian(seconds.limit);
     return {
-      ...{ name: 'verify-dumps', unit: 's', ours, ratio: ours / peer },
+      name: 'verify-dumps',
+      unit: 's',
+      ours,
+      ratio: ours / peer,
       peer: { name: 'pg_restore -l, and a read of the file', value: peer },
       limit: { name: 'pg_restore of all rows to nowhere', value: limit },
     };

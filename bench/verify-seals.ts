@@ -42,7 +42,9 @@ export async function run(): Promise<BenchResult> {
     console.log(`${files.length} threads                                ${(best.all / best.one).toFixed(2)} × one`);
     console.log(`WebAssembly, recovery alone              ${(best.wasm / best.peer).toFixed(1)} × @noble/curves`);
     return {
-      ...{ name: 'verify-seals', unit: 'seals/s', ours: best.one },
+      name: 'verify-seals',
+      unit: 'seals/s',
+      ours: best.one,
       peer: { name: '@noble/curves, recovery alone', value: best.peer },
       ratio: best.one / best.peer,
       limit: { name: `${MIN_RATIO} × @noble/curves`, value: MIN_RATIO * best.peer },
@@ -61,8 +63,11 @@ async function measureSealRate(files: readonly string[]): Promise<number> {
     files.map((file) => ({ file, rule: 'auto', consensus })),
     {
       module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
-      ...{ threads: files.length, signal: new AbortController().signal },
-      ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
+      threads: files.length,
+      signal: new AbortController().signal,
+      onStart: () => {},
+      onProgress: () => {},
+      onEnd: () => {},
       toError: (_task, { message }) => new Error(message),
     },
   );

@@ -14,7 +14,8 @@ const LIMIT_SECONDS = 3;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-sets-'));
   try {
-    const [world, files] = [{ vault: new MemoryVault(), keys: newKeys() }, [] as string[]];
+    const world = { vault: new MemoryVault(), keys: newKeys() };
+    const files = [] as string[];
     for (let n = 0; n < SETS; n++) await backupToy(world, `slot-${n}`);
     for (const [key, body] of world.vault.objects) {
       const file = join(folder, key);
@@ -27,13 +28,17 @@ export async function run(): Promise<BenchResult> {
     });
     const started = performance.now();
     const report = await verifyVault({
-      ...{ vault: createFolderVault(folder), publicKeys: [world.keys.publicKey], protocolNamed: () => toyProtocol },
+      vault: createFolderVault(folder),
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: () => toyProtocol,
       depth: 'structure',
     });
     const ours = (performance.now() - started) / 1000;
     if (report.status !== 'proven' || report.sets.length !== SETS) throw new Error(`${report.status}, not proven`);
     return {
-      ...{ name: 'verify-sets', unit: 's', ours },
+      name: 'verify-sets',
+      unit: 's',
+      ours,
       peer: { name: `reading the same ${files.length} files`, value: read },
       ratio: ours / read,
       limit: { name: `${LIMIT_SECONDS} s for ${SETS} sets`, value: LIMIT_SECONDS },

@@ -35,7 +35,9 @@ export async function run(): Promise<BenchResult> {
   }
   const medians = { ours: computeMedian(ours), peer: computeMedian(peer) };
   return {
-    ...{ name: 'workflow-overhead', unit: 's', ours: medians.ours },
+    name: 'workflow-overhead',
+    unit: 's',
+    ours: medians.ours,
     peer: { name: 'the steps called one after the other', value: medians.peer },
     ratio: medians.ours / medians.peer,
     limit: { name: `${LIMIT_SECONDS} s a run`, value: LIMIT_SECONDS },

@@ -1,4 +1,4 @@
-import { type TerminationSignal, Interrupted, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { Interrupted, SIGNAL_CODES, type TerminationSignal } from '../src/cli/exit-codes.ts';
 import { runDumpTask } from '../src/features/backup/dump-task.ts';
 import { createOutput } from '../src/io/output.ts';
 
@@ -10,7 +10,9 @@ for (const signal of Object.keys(SIGNAL_CODES) as TerminationSignal[]) {
 
 const stdout = createOutput(process.stdout);
 const code = await runDumpTask({
-  ...{ env: process.env, clock: { now: () => new Date() }, signal: abort.signal },
+  env: process.env,
+  clock: { now: () => new Date() },
+  signal: abort.signal,
   log: (line) => stdout.write(`${JSON.stringify(line)}\n`),
 });
 await stdout.flush();

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { type TerminationSignal, type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { type ExitCode, SIGNAL_CODES, type TerminationSignal } from '../src/cli/exit-codes.ts';
 import { run } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
 import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import { createOutput } from '../src/io/output.ts';
 import { hasProxyVariable } from '../src/io/proxy.ts';
-import { exitProcess, exitImmediately } from '../src/io/stuck-calls.ts';
+import { exitImmediately, exitProcess } from '../src/io/stuck-calls.ts';
 
 const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -59,8 +59,13 @@ muteSqliteWarning();
 // Loaded where it is needed: it brings a part of the SDK.
 if (hasProxyVariable(process.env)) (await import('../src/aws/proxy-handler.ts')).configureProxyFromEnv(process.env);
 const code = await run(process.argv.slice(2), {
-  ...{ version, cwd: process.cwd(), env: process.env, clock: { now: () => new Date() } },
+  version,
+  cwd: process.cwd(),
+  env: process.env,
+  clock: { now: () => new Date() },
   // Progress bars draw on Node's own stream.
-  ...{ stdout, stderr: process.stderr, onSignal },
+  stdout,
+  stderr: process.stderr,
+  onSignal,
 });
 await end(code);

@@ -1,4 +1,4 @@
-import { type DrillNetwork, buildDrillTarget } from '../src/core/drills/copies.ts';
+import { buildDrillTarget, type DrillNetwork } from '../src/core/drills/copies.ts';
 import { formatSetId } from '../src/core/names.ts';
 import type { RdsTarget } from '../src/core/restore/rds.ts';
 import { isReference } from '../src/core/snapshots/janitor.ts';
@@ -8,7 +8,12 @@ import { NoSuchSet, readManifest } from '../src/vault/manifests.ts';
 import { readSnapshotReference } from '../src/vault/sets/snapshot-reference.ts';
 
 /** Returns one restore target per snapshot of the set, in manifest order. Components may share a snapshot. */
-export async function loadDrillTargets(vault: Vault, node: string, seq: number, place: DrillNetwork): Promise<RdsTarget[]> {
+export async function loadDrillTargets(
+  vault: Vault,
+  node: string,
+  seq: number,
+  place: DrillNetwork,
+): Promise<RdsTarget[]> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isReference));

@@ -1,6 +1,13 @@
 import { defineError } from '../src/core/errors.ts';
-import type { LogFields, Journal } from '../src/core/ports.ts';
-import { type AnyStep, parseStepInput, parseStepOutput, type EnvOf, type InputOf, type OutputOf } from '../src/core/step.ts';
+import type { Journal, LogFields } from '../src/core/ports.ts';
+import {
+  type AnyStep,
+  type EnvOf,
+  type InputOf,
+  type OutputOf,
+  parseStepInput,
+  parseStepOutput,
+} from '../src/core/step.ts';
 import { createPowertoolsJournal } from './journal.ts';
 
 /** A variable that the contract names is not in the Lambda's environment. */
@@ -57,7 +64,12 @@ const LOGGED_INPUT_FIELDS = ['network', 'node', 'slot', 'fence', 'component', 'h
 const LOGGED_OUTPUT_FIELDS = ['outcome', 'fence', 'set', 'seq', 'verdict', 'ended', 'component'];
 
 const getInputLogFields = (input: unknown): LogFields =>
-  Object.assign({}, ...[input, getProperty(input, 'run'), getProperty(input, 'ticket')].map((each) => pickScalarFields(each, LOGGED_INPUT_FIELDS)));
+  Object.assign(
+    {},
+    ...[input, getProperty(input, 'run'), getProperty(input, 'ticket')].map((each) =>
+      pickScalarFields(each, LOGGED_INPUT_FIELDS),
+    ),
+  );
 
 const getOutputLogFields = (output: unknown): LogFields => pickScalarFields(output, LOGGED_OUTPUT_FIELDS);
 

@@ -12,12 +12,19 @@ type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT
 
 const clock = { now: () => new Date() };
 
-export const buildVaultOptions = ({ VAULT_BUCKET, VAULT_PREFIX, VAULT_ACCOUNT, VAULT_LOCK }: VaultEnv): S3VaultOptions => ({
+export const buildVaultOptions = ({
+  VAULT_BUCKET,
+  VAULT_PREFIX,
+  VAULT_ACCOUNT,
+  VAULT_LOCK,
+}: VaultEnv): S3VaultOptions => ({
   client: createS3Client({}),
   bucket: VAULT_BUCKET,
   prefix: VAULT_PREFIX,
   account: VAULT_ACCOUNT,
-  ...(VAULT_LOCK !== undefined && { lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock) }),
+  ...(VAULT_LOCK !== undefined && {
+    lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock),
+  }),
 });
 
 /** `holderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */

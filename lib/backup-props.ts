@@ -2,7 +2,7 @@ import { getBackupNodes } from '../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../src/config/capture-sources.ts';
 import { getRegionForNames } from '../src/config/named-region.ts';
 import { groupNodes } from '../src/config/node-groups.ts';
-import { NotOnAws, explainAwsUnsupported } from '../src/config/not-on-aws.ts';
+import { explainAwsUnsupported, NotOnAws } from '../src/config/not-on-aws.ts';
 import type { Config } from '../src/config/schema.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
 import { chooseDefaultRetention, listSnapshotNodes } from '../src/core/snapshots/budget.ts';
@@ -31,7 +31,8 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const inRds = listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
   const keep = config.retention ?? chooseDefaultRetention(inRds);
   const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
-  const [listeners, lock] = [getAlarmListeners(config), getLockPolicy(config)];
+  const listeners = getAlarmListeners(config);
+  const lock = getLockPolicy(config);
   const groups = groupNodes(config);
   const snapshots = groups.some(({ captures }) => hasSnapshots(captures));
   const secondVault = getSecondVaultLocation(config);
@@ -39,10 +40,17 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const members = hasMembers(config);
   const earlier = loadEarlierKeys(config);
   const networkProps = {
-    ...{ snapshots, secondVault, retained: config.aws?.retained, namedRegion: getRegionForNames(config) },
+    snapshots,
+    secondVault,
+    retained: config.aws?.retained,
+    namedRegion: getRegionForNames(config),
     ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
   };
-  const networkRemarks = [...earlier.remarks, ...listMissingAwsRemarks(config), ...listQuotaRemarks(config, inRds, keep)];
+  const networkRemarks = [
+    ...earlier.remarks,
+    ...listMissingAwsRemarks(config),
+    ...listQuotaRemarks(config, inRds, keep),
+  ];
   const [first, ...others] = groups.map((nodes, index) => {
     const shared = {
       aws: getAwsTarget(config),

@@ -15,7 +15,12 @@ import type { LedgerBackupProps } from './sets/ledger-backup.ts';
 export class BackupStack extends NetworkStack {
   readonly backup: GroupBackup;
 
-  constructor(app: App, config: Config, props: GroupProps, sharedProps: Pick<LedgerBackupProps, 'storage' | 'watch'> = {}) {
+  constructor(
+    app: App,
+    config: Config,
+    props: GroupProps,
+    sharedProps: Pick<LedgerBackupProps, 'storage' | 'watch'> = {},
+  ) {
     const { network, group } = props;
     super(app, config, getStackName(network, { group }), `Ledgerhold: backup of ${network}`);
     this.backup = new GroupBackup(this, 'LedgerBackup', { ...props, ...sharedProps });

@@ -79,7 +79,9 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
       plugins: [treeShakeSdkPlugin, sdkVersionOnlyPlugin],
       minify: true,
     });
-  const [postgresSteps, others] = [true, false].map((wanted) => steps.filter((step) => POSTGRES_STEPS.includes(step) === wanted));
+  const [postgresSteps, others] = [true, false].map((wanted) =>
+    steps.filter((step) => POSTGRES_STEPS.includes(step) === wanted),
+  );
   await Promise.all([bundle(others ?? []), bundle(postgresSteps ?? [], COMMON_JS_OPTIONS)]);
 }
 

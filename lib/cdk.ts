@@ -16,7 +16,7 @@ import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { hasMembers } from './members/delivery-stack.ts';
-import { getMemberAccounts, buildMemberApiProps as memberApiIn, listDisabledMembers } from './members/list.ts';
+import { getMemberAccounts, listDisabledMembers, buildMemberApiProps as memberApiIn } from './members/list.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
@@ -44,15 +44,24 @@ export type ChainBackup = BackupOfChain;
  * The props of one backup for each group of a config's nodes. A small network is one group. Pass `storage` and `watch`
  * of the first backup to the others. Throws `ConfigInvalid` with all problems.
  */
-export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] => withConfigFile(file, buildBackupProps);
+export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] =>
+  withConfigFile(file, buildBackupProps);
 
 /** The props of a config's chains. Add `storage` and `watch` of the first backup. Throws like `backupsOf`. */
 export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage' | 'watch'>[] =>
   withConfigFile(file, (config) => {
     const { network, timeZone } = config;
     const groups = buildBackupProps(config).length;
-    const [members, aws] = [hasMembers(config), getAwsTarget(config)];
-    return listChainNodes(config).map((chain, n) => ({ network, timeZone, chain, group: groups + 1 + n, members, aws }));
+    const members = hasMembers(config);
+    const aws = getAwsTarget(config);
+    return listChainNodes(config).map((chain, n) => ({
+      network,
+      timeZone,
+      chain,
+      group: groups + 1 + n,
+      members,
+      aws,
+    }));
   });
 
 /** The props for deliveries to a config's members. Undefined if no member has an account. Throws like `backupsOf`. */
@@ -67,4 +76,5 @@ export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off'
  * The props for the API of members. Undefined if no member has an account, or if `aws` is missing. Throws like
  * `backupsOf`.
  */
-export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined => withConfigFile(file, memberApiIn);
+export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined =>
+  withConfigFile(file, memberApiIn);

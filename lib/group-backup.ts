@@ -1,6 +1,6 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type AwsTarget, applyAwsTarget, addStackOutput } from './aws-target.ts';
+import { type AwsTarget, addStackOutput, applyAwsTarget } from './aws-target.ts';
 import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
@@ -22,7 +22,8 @@ export class GroupBackup extends LedgerBackup {
     }
     applyAwsTarget(this, props.aws);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
-    if (props.vpc !== undefined) addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));
+    if (props.vpc !== undefined)
+      addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));
     if (props.storage === undefined) this.#tellConfig();
   }
 

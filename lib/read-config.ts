@@ -34,7 +34,8 @@ function withConciseErrors<T>(action: () => T): T {
 /** Wraps a class's constructor in `withConciseErrors`, because some config errors appear only during construction. */
 export const withConciseConstructorErrors = <Class extends new (...args: never[]) => object>(construct: Class): Class =>
   new Proxy(construct, {
-    construct: (target, args, newTarget) => withConciseErrors(() => Reflect.construct(target, args, newTarget) as object),
+    construct: (target, args, newTarget) =>
+      withConciseErrors(() => Reflect.construct(target, args, newTarget) as object),
   });
 
 /** Mutates the error so that Node prints only its message and remedy: no stack, enumerable fields or cause. */

@@ -1,11 +1,11 @@
 import type { Config } from '../src/config/schema.ts';
 import {
-  describeSnapshotBudget,
-  type Keep,
-  formatRetention,
-  describeBudgetOverrun,
-  type SnapshotNode,
   computeSnapshotBudgets,
+  describeBudgetOverrun,
+  describeSnapshotBudget,
+  formatRetention,
+  type Keep,
+  type SnapshotNode,
 } from '../src/core/snapshots/budget.ts';
 import type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
 
@@ -61,7 +61,11 @@ export const listQuotaRemarks = (
     const usesDefault = retention === undefined && keep !== undefined;
     const by = usesDefault ? `. The config has no \`retention\`, so it is { ${formatRetention(keep)} }` : '';
     if (budget.failsOnDay === undefined) {
-      return { id: `ledgerhold:${budget.kind}-snapshots`, text: `${describeSnapshotBudget(budget)}${by}`, warns: false };
+      return {
+        id: `ledgerhold:${budget.kind}-snapshots`,
+        text: `${describeSnapshotBudget(budget)}${by}`,
+        warns: false,
+      };
     }
     const { text, remedy } = describeBudgetOverrun(budget, nodes);
     return { id: `ledgerhold:${budget.kind}-snapshot-quota`, text: `${text}. ${remedy}`, warns: true };

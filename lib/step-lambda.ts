@@ -8,7 +8,7 @@ import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
-import { type AnyStep, toCamelCase, type EnvOf, LAMBDA_INACTIVE_ERRORS, type InputOf } from '../src/core/step.ts';
+import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../src/core/step.ts';
 import { bundleStep, bundleWithList } from './bundle-step.ts';
 import { allow } from './grants.ts';
 import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';

@@ -5,11 +5,11 @@ import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
-import { DEFAULT_LOCK, type LockPolicy, getLockDays } from '../src/core/object-lock.ts';
+import { DEFAULT_LOCK, getLockDays, type LockPolicy } from '../src/core/object-lock.ts';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { allow } from './grants.ts';
 import { createRetainedKey } from './retained-key.ts';
-import { importRetainedBucket, createVaultBucket } from './vault-bucket.ts';
+import { createVaultBucket, importRetainedBucket } from './vault-bucket.ts';
 
 /** Patterns of keys in the network's vault, such as `leases/*`. */
 export interface VaultPermissions {
@@ -74,7 +74,11 @@ export class Storage extends Construct {
       retained?.bucket === undefined
         ? createVaultBucket(this, bucketProps)
         : // The public type has been `Bucket` since the first release, although an imported bucket is only an `IBucket`.
-          (importRetainedBucket(this, { ...bucketProps, name: retained.bucket, accessLogs: retained.accessLogs }) as Bucket);
+          (importRetainedBucket(this, {
+            ...bucketProps,
+            name: retained.bucket,
+            accessLogs: retained.accessLogs,
+          }) as Bucket);
   }
 
   /** Encrypts the secrets with the identities of all nodes. Created when first used. */

@@ -59,7 +59,10 @@ export interface RetainedBucketProps extends Pick<VaultBucketProps, 'key' | 'pre
  * Imports a bucket retained from an earlier stack. It keeps its settings, but its policy was deleted with that stack,
  * so the policy is recreated, with the logical id that `createVaultBucket` gives it.
  */
-export function importRetainedBucket(scope: Construct, { key, prefix, name, accessLogs }: RetainedBucketProps): IBucket {
+export function importRetainedBucket(
+  scope: Construct,
+  { key, prefix, name, accessLogs }: RetainedBucketProps,
+): IBucket {
   const bucket = Bucket.fromBucketAttributes(scope, 'Vault', { bucketName: name, encryptionKey: key });
   attachBucketPolicy(bucket, buildProtectionStatements(bucket, prefix));
   if (accessLogs === undefined) return bucket;
@@ -78,7 +81,10 @@ export function importRetainedBucket(scope: Construct, { key, prefix, name, acce
 /** Sets `bucket.policy`, so that more statements can be added later, as with a newly created bucket. */
 function attachBucketPolicy(bucket: IBucket, statements: readonly PolicyStatement[]): void {
   bucket.policy = new BucketPolicy(bucket, 'Policy', { bucket });
-  bucket.policy.document.addStatements(PolicyStatement.fromJson(buildHttpsOnlyStatement(bucket.bucketArn)), ...statements);
+  bucket.policy.document.addStatements(
+    PolicyStatement.fromJson(buildHttpsOnlyStatement(bucket.bucketArn)),
+    ...statements,
+  );
 }
 
 function accessLogs(scope: Construct): Bucket {

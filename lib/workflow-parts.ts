@@ -18,7 +18,7 @@ import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
 import { explainStateMachine } from './explain-state-machine.ts';
-import { getCurrentItemRef, isEqual, getJsonPath, buildPayload, type Ref, type Refs } from './state-ref.ts';
+import { buildPayload, getCurrentItemRef, getJsonPath, isEqual, type Ref, type Refs } from './state-ref.ts';
 
 /** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. After a longer outage of the vault, the next run continues. */
 export const VAULT_RETRY = {
@@ -56,7 +56,10 @@ export interface TracedProps {
 
 /** Creates a state machine with tracing, logs that are kept for three months, and a reason for each permission. */
 export function createTracedStateMachine(scope: Construct, { flow, steps, timeout, stateMachineName }: TracedProps) {
-  const logs = new LogGroup(scope, 'Logs', { logGroupName: buildVendedLogGroupName(scope), retention: RetentionDays.THREE_MONTHS });
+  const logs = new LogGroup(scope, 'Logs', {
+    logGroupName: buildVendedLogGroupName(scope),
+    retention: RetentionDays.THREE_MONTHS,
+  });
   const stateMachine = new StateMachine(scope, 'StateMachine', {
     ...(stateMachineName !== undefined && { stateMachineName }),
     definitionBody: DefinitionBody.fromChainable(flow),

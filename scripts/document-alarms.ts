@@ -60,7 +60,8 @@ Metrics, in the namespace \`${NAMESPACE}\`:
 function renderAlarmRow(name: AlarmName, { means, serve, aws }: Alarm): string {
   const by = [...(serve ? ['`serve`'] : []), ...(aws === undefined ? [] : ['CloudWatch'])].join(', ');
   const link = `[${name}](${getRunbookPath(name).replace('docs/', '')})`;
-  const onAws = aws === undefined ? ['', '', '', ''] : [aws.each, describeAlarmCondition(aws), aws.missing, aws.pages ? 'yes' : ''];
+  const onAws =
+    aws === undefined ? ['', '', '', ''] : [aws.each, describeAlarmCondition(aws), aws.missing, aws.pages ? 'yes' : ''];
   return `| ${[link, means, by, ...onAws].join(' | ')} |`;
 }
 

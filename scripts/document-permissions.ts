@@ -6,7 +6,7 @@ import { createSecondVaultStack } from '../lib/copies/second-vault-stack.ts';
 import { createMemberApiStack } from '../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
 import { parseConfig } from '../src/config/parse.ts';
-import { mapPathsByLogicalId, listRolePermissions, type RolePermissions, type Statement } from './role-permissions.ts';
+import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type Statement } from './role-permissions.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 export const EXAMPLE = 'examples/on-aws/ledgerhold.yaml';
@@ -46,7 +46,11 @@ ${[...rows, ...foreign.map((policy) => `| | ${formatCode(JSON.stringify(policy))
 
 type ValueFormatter = (value: unknown) => string;
 
-function renderStatementRow({ Action, Resource, Condition }: Statement, because: string | undefined, formatValue: ValueFormatter): string {
+function renderStatementRow(
+  { Action, Resource, Condition }: Statement,
+  because: string | undefined,
+  formatValue: ValueFormatter,
+): string {
   const on = [Resource].flat().map((each) => formatCode(formatValue(each)));
   const conditions = Object.entries(Condition ?? {}).flatMap(([operator, keys]) =>
     Object.entries(keys).map(

@@ -23,7 +23,10 @@ ${renderTaskRows(States).join('\n')}
 }
 
 function renderDiagram(startAt: string, states: States, indent: string): string[] {
-  const lines = [`[*] --> ${toMermaidId(startAt)}`, ...Object.entries(states).flatMap(([name, state]) => renderState(name, state))];
+  const lines = [
+    `[*] --> ${toMermaidId(startAt)}`,
+    ...Object.entries(states).flatMap(([name, state]) => renderState(name, state)),
+  ];
   return lines.map((line) => indent + line);
 }
 
@@ -37,11 +40,16 @@ function renderState(name: string, state: State): string[] {
 }
 
 function renderTransitions(name: string, state: State): string[] {
-  const renderArrow = (target: string, label = '') => `${toMermaidId(name)} --> ${target}${label === '' ? '' : ` : ${label}`}`;
-  const caught = 'Catch' in state ? (state.Catch ?? []).map(({ Next }) => renderArrow(toMermaidId(Next), 'any error')) : [];
+  const renderArrow = (target: string, label = '') =>
+    `${toMermaidId(name)} --> ${target}${label === '' ? '' : ` : ${label}`}`;
+  const caught =
+    'Catch' in state ? (state.Catch ?? []).map(({ Next }) => renderArrow(toMermaidId(Next), 'any error')) : [];
   switch (state.Type) {
     case 'Choice':
-      return [...state.Choices.map((rule) => renderArrow(toMermaidId(rule.Next), formatCondition(rule))), renderArrow(toMermaidId(state.Default), 'else')];
+      return [
+        ...state.Choices.map((rule) => renderArrow(toMermaidId(rule.Next), formatCondition(rule))),
+        renderArrow(toMermaidId(state.Default), 'else'),
+      ];
     case 'Succeed':
     case 'Fail':
       return [renderArrow('[*]')];

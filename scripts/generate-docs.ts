@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
-import { defineCommand, createProgram } from '../src/cli/program.ts';
+import { createProgram, defineCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
 

@@ -20,7 +20,9 @@ export function renderLedgerLists(): Readonly<Record<string, string>> {
     const fields = [`title: '${ledger.protocol.title}'`, `verbs: [${names}]`];
     const line = `export const ${toCamelCase(ledger.name)} = { ${fields.join(', ')} };\n`;
     // As the formatter has it.
-    return [line.length <= 121 ? line : `export const ${toCamelCase(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`];
+    return [
+      line.length <= 121 ? line : `export const ${toCamelCase(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`,
+    ];
   });
   const onAws = ledgers
     .flatMap((ledger) => (ledger.keeps === 'sets' && ledger.onAws !== undefined ? [ledger.name] : []))
@@ -35,5 +37,6 @@ export function renderLedgerLists(): Readonly<Record<string, string>> {
 }
 
 if (import.meta.main) {
-  for (const [file, text] of Object.entries(renderLedgerLists())) writeFileSync(new URL(`../${file}`, import.meta.url), text);
+  for (const [file, text] of Object.entries(renderLedgerLists()))
+    writeFileSync(new URL(`../${file}`, import.meta.url), text);
 }

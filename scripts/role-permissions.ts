@@ -1,7 +1,7 @@
 import { type App, CfnElement, Stack } from 'aws-cdk-lib';
 import { CfnPolicy, CfnRole, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
-import { getExplanations, type Grant, getGrants } from '../lib/grants.ts';
+import { type Grant, getExplanations, getGrants } from '../lib/grants.ts';
 
 /** A statement as CloudFormation gets it. What only the deployment knows stands as a function of CloudFormation's. */
 export interface Statement {
@@ -37,7 +37,10 @@ export function listRolePermissions(app: App): RolePermissions[] {
       return {
         name: shortenConstructPath(role.node.path),
         stack,
-        statements: statements.map((statement) => ({ statement, because: findStatementReason(role, statement, stack) })),
+        statements: statements.map((statement) => ({
+          statement,
+          because: findStatementReason(role, statement, stack),
+        })),
         foreign: [resource.managedPolicyArns, resource.policies].flatMap((each) => stack.resolve(each) ?? []),
       };
     });

@@ -37,7 +37,8 @@ does it. Makes a stack with two small buckets and a role, which cost less than a
 credentials of an administrator of this account, best of one for experiments.`;
 
 const STACK = 'ledgerhold-try-on-aws';
-const [NETWORK, MEMBER] = ['try', 'member'];
+const NETWORK = 'try';
+const MEMBER = 'member';
 const PREFIX = getMemberPrefix(NETWORK, MEMBER);
 const BODY = Buffer.from('a file');
 const FILE = 'chain/file';
@@ -116,13 +117,18 @@ const CLAIMS: readonly Claim[] = [
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets; S3 API reference, CopyObject',
     assumed: ['501 NotImplemented', DONE],
     observe: (deps) =>
-      describeOutcome(deps.s3.send(new CopyObjectCommand({ ...getTargetParams(deps, 'copy'), ...getCopySourceParams(deps), IfNoneMatch: '*' }))),
+      describeOutcome(
+        deps.s3.send(
+          new CopyObjectCommand({ ...getTargetParams(deps, 'copy'), ...getCopySourceParams(deps), IfNoneMatch: '*' }),
+        ),
+      ),
   },
   {
     what: 'a write without If-None-Match into that bucket is refused',
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets',
     assumed: ['403 AccessDenied'],
-    observe: (deps) => describeOutcome(deps.s3.send(new PutObjectCommand({ ...getTargetParams(deps, 'put'), Body: BODY }))),
+    observe: (deps) =>
+      describeOutcome(deps.s3.send(new PutObjectCommand({ ...getTargetParams(deps, 'put'), Body: BODY }))),
   },
   {
     what: 'a range of an object under 5 MB cannot be copied',
@@ -141,7 +147,8 @@ const CLAIMS: readonly Claim[] = [
     what: 'a missing object is 403 for a role that may not list the bucket',
     page: 'S3 API reference, HeadObject',
     assumed: ['403 403', '403 Forbidden', '403 Unknown', '403 AccessDenied'],
-    observe: ({ reader, vault }) => describeOutcome(reader.send(new HeadObjectCommand({ Bucket: vault, Key: 'missing' }))),
+    observe: ({ reader, vault }) =>
+      describeOutcome(reader.send(new HeadObjectCommand({ Bucket: vault, Key: 'missing' }))),
   },
   {
     what: 'the name of a cluster’s snapshot may have 63 characters',
@@ -216,7 +223,9 @@ async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<n
     const { Vault: vault = '', Bucket: bucket = '', Reader = '' } = outputs;
     buckets = [vault, bucket];
     const access = { network: NETWORK, member: MEMBER, operatorAccount: awsTarget.account, bucket };
-    const Policy = JSON.stringify(buildMemberBucketPolicy({ ...access, partition: getRegionPartition(awsTarget.region) }));
+    const Policy = JSON.stringify(
+      buildMemberBucketPolicy({ ...access, partition: getRegionPartition(awsTarget.region) }),
+    );
     await s3.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
     await s3.send(new PutObjectCommand({ Bucket: vault, Key: FILE, Body: BODY }));
     const reader = await assumeReaderRole(Reader, awsTarget, vault);

@@ -2,13 +2,14 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { connectReplica, type Replica } from '../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
 /** Starts a replica in a child process. The result opens connections to it, and kills it when disposed. */
 export async function startReplica(folder: string, nodes: number, compactAt?: number) {
-  const [key, nodeKey] = [generatePrivateKey(), generatePrivateKey()];
+  const key = generatePrivateKey();
+  const nodeKey = generatePrivateKey();
   const child = await startChild({
     serve: 'replica',
     folder,

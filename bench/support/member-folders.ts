@@ -11,7 +11,7 @@ import { createFolderDestination } from '../../src/local/members/folder-destinat
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
 import { checkMember } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, type DeliveryEnd, deliver } from '../../src/vault/members/deliver.ts';
-import { updateMember, readMembers } from '../../src/vault/members/members.ts';
+import { readMembers, updateMember } from '../../src/vault/members/members.ts';
 import { ToyHistory, unprovenSigner } from '../../test/support/members/toy-deliveries.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -39,7 +39,8 @@ export interface ChainShape {
   readonly filesAManifest: number;
 }
 
-export const getMemberFolder = (folder: string, member: string): string => join(folder, member, getMemberPrefix(NETWORK, member));
+export const getMemberFolder = (folder: string, member: string): string =>
+  join(folder, member, getMemberPrefix(NETWORK, member));
 
 /** Members that are backup targets of a vault. Each gets an empty folder below `folder`, or a mock destination. */
 export class MemberFolders {
@@ -65,7 +66,8 @@ export class MemberFolders {
     for (const member of this.#names) {
       const path = join(this.#folder, member);
       await mkdir(path, { recursive: true });
-      const act = (what: Parameters<typeof updateMember>[2]) => updateMember(this.#registry, MemberId.parse(member), what);
+      const act = (what: Parameters<typeof updateMember>[2]) =>
+        updateMember(this.#registry, MemberId.parse(member), what);
       const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
       await checkMember(this.#registry, registered.value);
       await act({ what: 'set', environmentBackupTarget: true });

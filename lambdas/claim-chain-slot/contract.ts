@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ChainRunRequest, ChainRun } from '../../src/core/chain/chain.ts';
+import { ChainRun, ChainRunRequest } from '../../src/core/chain/chain.ts';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { NotASlot } from '../../src/core/sets/run.ts';

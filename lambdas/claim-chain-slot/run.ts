@@ -25,7 +25,9 @@ export async function run(
 ): Promise<OutputOf<typeof claimChainSlot>> {
   const start = { ...requested, slot: normalizeSlot(requested) };
   const due =
-    ports.tick === undefined || requested.reason !== 'schedule' ? start.slot : await findDueSlot(start, ports.tick, ports);
+    ports.tick === undefined || requested.reason !== 'schedule'
+      ? start.slot
+      : await findDueSlot(start, ports.tick, ports);
   if (due === undefined) return { run: start, outcome: 'not-due', fence: Fence.parse(1), seq: 0 };
   const run = { ...start, slot: due };
   await claimVaultFormat(ports.vault, run.network);
@@ -36,14 +38,20 @@ export async function run(
   return { run, outcome: 'sealed', fence, seq };
 }
 
-async function findDueSlot(start: { readonly node: string; readonly slot: string }, tick: ChainTick, ports: LeasePorts) {
+async function findDueSlot(
+  start: { readonly node: string; readonly slot: string },
+  tick: ChainTick,
+  ports: LeasePorts,
+) {
   const settings = await readCurrentSettings(ports.vault, start.node, tick);
   const at = new Date(start.slot);
   const due =
-    findTickSlot(settings, tick.timeZone, at) ?? (settings.enabled && (await shouldResumeUnfinishedRun(start.node, ports)) ? at : undefined);
+    findTickSlot(settings, tick.timeZone, at) ??
+    (settings.enabled && (await shouldResumeUnfinishedRun(start.node, ports)) ? at : undefined);
   return due === undefined ? undefined : toSlot(due);
 }
 
 /** True if the last run stopped at its limit and none is running: the next run is then due immediately. */
 const shouldResumeUnfinishedRun = async (node: string, { vault, clock }: LeasePorts): Promise<boolean> =>
-  (await findContinuationSlot(vault, node)) !== undefined && (await findHeldLease(vault, node, clock.now())) === undefined;
+  (await findContinuationSlot(vault, node)) !== undefined &&
+  (await findHeldLease(vault, node, clock.now())) === undefined;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { RunRequest, NotASlot, Run } from '../../src/core/sets/run.ts';
+import { NotASlot, Run, RunRequest } from '../../src/core/sets/run.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 

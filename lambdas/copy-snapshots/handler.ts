@@ -11,7 +11,13 @@ import { run } from './run.ts';
 export const handler = serve(copySnapshots, run, (env, journal) => {
   const { vault, clock } = createVaultPorts(env);
   const { SECOND_BUCKET: bucket, SECOND_PREFIX: prefix, SECOND_ACCOUNT: account, SECOND_REGION: region } = env;
-  const second = createS3Vault({ ...buildVaultOptions(env), client: createS3Client({ region }), bucket, prefix, account });
+  const second = createS3Vault({
+    ...buildVaultOptions(env),
+    client: createS3Client({ region }),
+    bucket,
+    prefix,
+    account,
+  });
   const credentials = createAssumedRoleProvider(createStsClient(), env.SECOND_ROLE, 'ledgerhold-second-vault');
   const copier = createRdsCopier({
     here: createRdsClient(),

@@ -36,7 +36,8 @@ export async function run(
   _: InputOf<typeof copyVault>,
   { vault, second, large, clock, journal, timeBudgetMs: turn }: CopyVaultPorts,
 ): Promise<OutputOf<typeof copyVault>> {
-  const [copied, controller] = [{ objects: 0, bytes: 0 }, new AbortController()];
+  const copied = { objects: 0, bytes: 0 };
+  const controller = new AbortController();
   const end = clock.now().getTime() + turn;
   const onObject = (_key: string, size: number): void => {
     copied.objects += 1;

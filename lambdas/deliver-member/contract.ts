@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { HistoryDamaged } from '../../src/core/chain/chain.ts';
-import { MemberAccounts, DisabledMembers } from '../../src/core/members/list.ts';
+import { DisabledMembers, MemberAccounts } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { defineStep } from '../../src/core/step.ts';

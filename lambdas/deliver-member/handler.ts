@@ -3,7 +3,7 @@ import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { openS3Destination } from '../../src/aws/open.ts';
 import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
 import { isOnAws } from '../../src/core/members/destination.ts';
-import { validateAwsDestination, createRefusingDestination } from '../../src/core/members/destinations-on-aws.ts';
+import { createRefusingDestination, validateAwsDestination } from '../../src/core/members/destinations-on-aws.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import { readBundledList } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
@@ -31,7 +31,8 @@ export const handler = serve(deliverMember, run, (env, journal) => {
     serves: ({ member, destination }) => isOnAws(destination) && !off.includes(member),
     destinationOf: (member) => {
       const destination = validateAwsDestination(member, members);
-      if (!('bucket' in destination)) return createRefusingDestination(`the destination of ${member.member}`, destination);
+      if (!('bucket' in destination))
+        return createRefusingDestination(`the destination of ${member.member}`, destination);
       const { network, member: id, wasSound } = member;
       return openS3Destination(
         { destination, network, member: id, wasSound, roleArn: env.DELIVERY_ROLE, source, copyWithin: COPY_TIMEOUT_MS },

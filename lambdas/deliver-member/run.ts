@@ -4,7 +4,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { checkOrDegrade } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, deliverAll } from '../../src/vault/members/deliver.ts';
 import { isDamage } from '../../src/vault/members/deliverables.ts';
-import { wasChangedByOthers, readMember } from '../../src/vault/members/members.ts';
+import { readMember, wasChangedByOthers } from '../../src/vault/members/members.ts';
 import { readBackMember } from '../../src/vault/members/read-back-member.ts';
 import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
@@ -78,7 +78,11 @@ const MAX_READ_BACK_BYTES = 8 * 2 ** 30;
  * Reads delivered files back if the member allows it. Resolves to whether the registry or the history may have changed
  * since the delivery read them.
  */
-async function readBackDeliveredFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date): Promise<boolean> {
+async function readBackDeliveredFiles(
+  ports: DeliverPorts & DeliverMemberPorts,
+  member: Member,
+  until: Date,
+): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
   if (now === undefined) return false;
   const { outcome, objects, bytes, fault } = await readBackMember(ports, now, { bytes: MAX_READ_BACK_BYTES, until });

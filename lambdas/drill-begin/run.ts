@@ -56,7 +56,8 @@ async function assertNoEarlierDrill(node: string, holder: string, { executions }
     const { asked } = (other?.input ?? {}) as { readonly asked?: unknown };
     const drilled = DrillRequest.safeParse(asked).data?.node;
     if (other?.status !== 'running' || drilled !== node) continue;
-    const [theirs, ours] = [other.startedAt.getTime(), own?.startedAt.getTime() ?? Number.POSITIVE_INFINITY];
+    const theirs = other.startedAt.getTime();
+    const ours = own?.startedAt.getTime() ?? Number.POSITIVE_INFINITY;
     if (theirs < ours || (theirs === ours && id < holder)) throw new DrillRunning(node, id);
   }
 }

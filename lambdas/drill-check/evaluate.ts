@@ -1,10 +1,15 @@
 import { getFindingsStatus } from '../../src/core/proof.ts';
 import type { RdsTarget } from '../../src/core/restore/rds.ts';
 import type { Facts } from '../../src/core/sets/facts.ts';
-import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../src/core/sets/positions.ts';
+import {
+  areReadingsConsistent,
+  type ComponentReading,
+  evaluateInvariants,
+  type Reading,
+} from '../../src/core/sets/positions.ts';
 import { isReference, parseReferenceComponent } from '../../src/core/snapshots/janitor.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { toAttestedPosition, type StoredManifest } from '../../src/vault/manifests.ts';
+import { type StoredManifest, toAttestedPosition } from '../../src/vault/manifests.ts';
 import type { SetStatus } from '../../src/vault/sets/status.ts';
 import type { DrillStepResult } from '../drill-results.ts';
 
@@ -38,7 +43,9 @@ export function extractCopyReadings(
   databases: Readonly<Record<string, Facts>>,
 ): CopyReading[] {
   return manifest.value.components
-    .filter(({ artifacts }) => artifacts.filter(isReference).some(({ key }) => parseReferenceComponent(key) === snapshot.component))
+    .filter(({ artifacts }) =>
+      artifacts.filter(isReference).some(({ key }) => parseReferenceComponent(key) === snapshot.component),
+    )
     .map((part) => findDatabase(part, protocol, databases));
 }
 
@@ -67,7 +74,11 @@ function findDatabase(
  * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
  * stored as files use the readings in their receipts.
  */
-export function compareReadings(set: DrilledSet, { laws, sameIdentity }: Protocol, read: readonly CopyReading[]): DrillStepResult {
+export function compareReadings(
+  set: DrilledSet,
+  { laws, sameIdentity }: Protocol,
+  read: readonly CopyReading[],
+): DrillStepResult {
   const mismatches: string[] = [];
   const readings = set.manifest.value.components.map((part): ComponentReading => {
     const { inSnapshot: _, ...captured } = toAttestedPosition(part, set.receipts.get(part.component));

@@ -1,7 +1,7 @@
 import { type DrillNetwork, findRestoreStartTime } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { CopyReader } from '../../src/core/drills/ports.ts';
-import { Instant, formatSetId } from '../../src/core/names.ts';
+import { formatSetId, Instant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
 import { getOpenStepName } from '../../src/core/sets/drill.ts';
@@ -16,8 +16,14 @@ import { loadTrustedKeys } from '../../src/vault/trust.ts';
 import { type DrillStepResult } from '../drill-results.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
-import { compareReadings, type DrilledSet, evaluateSetFindings, type CopyReading, extractCopyReadings } from './evaluate.ts';
-import { type Step, type StepRecorder, createStepRecorder, requireDecidingStep } from './steps.ts';
+import {
+  type CopyReading,
+  compareReadings,
+  type DrilledSet,
+  evaluateSetFindings,
+  extractCopyReadings,
+} from './evaluate.ts';
+import { createStepRecorder, requireDecidingStep, type Step, type StepRecorder } from './steps.ts';
 
 export interface DrillCheckPorts {
   readonly vault: Vault;
@@ -48,8 +54,13 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
   const { outcome, text } = requireDecidingStep(deciding);
   const record = await recordDrill(vault, signer, {
     format: 'ledgerhold/drill/1',
-    ...{ network: set.manifest.value.network, node, set: formatSetId(node, input.seq), manifest: set.manifest.sha256 },
-    ...{ startedAt: began, endedAt: Instant.parse(clock.now().toISOString()), outcome },
+    network: set.manifest.value.network,
+    node,
+    set: formatSetId(node, input.seq),
+    manifest: set.manifest.sha256,
+    startedAt: began,
+    endedAt: Instant.parse(clock.now().toISOString()),
+    outcome,
     // Steps that decide the outcome come first, where a reader looks for the cause.
     steps: [...deciding, ...left.map(({ step }) => step)],
     rtoMilliseconds: inRds ? steps.all.reduce((sum, { milliseconds }) => sum + milliseconds, 0) : 0,
@@ -71,19 +82,28 @@ async function loadDrilledSet(
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
-async function runRestoreChecks(set: DrilledSet, { node, seq, began, failure }: Input, steps: StepRecorder, ports: DrillCheckPorts) {
+async function runRestoreChecks(
+  set: DrilledSet,
+  { node, seq, began, failure }: Input,
+  steps: StepRecorder,
+  ports: DrillCheckPorts,
+) {
   const { vault, clock, place, copies, reader } = ports;
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
-  if (failure.Error !== '') return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
+  if (failure.Error !== '')
+    return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
   const protocol = ports.protocolNamed(set.manifest.value.protocol);
   const targets = await loadDrillTargets(vault, node, seq, place);
   const read: CopyReading[] = [];
   if (targets.length > 0) {
     const requestedAt = (await findRestoreStartTime(targets, copies)) ?? new Date(began);
-    await steps.run(RESTORE_STEP, requestedAt, async () => buildPassedResult(targets.map(({ snapshot }) => snapshot.id)));
+    await steps.run(RESTORE_STEP, requestedAt, async () =>
+      buildPassedResult(targets.map(({ snapshot }) => snapshot.id)),
+    );
     await steps.run('read the databases', clock.now(), async () => {
       const answers = await Promise.all(targets.map((target) => reader.read(target, protocol.positions.queries)));
-      for (const [n, target] of targets.entries()) read.push(...extractCopyReadings(set, protocol, target, answers[n] ?? {}));
+      for (const [n, target] of targets.entries())
+        read.push(...extractCopyReadings(set, protocol, target, answers[n] ?? {}));
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
@@ -94,7 +114,8 @@ async function runRestoreChecks(set: DrilledSet, { node, seq, began, failure }: 
 function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   const name = getOpenStepName(component);
   const { outcome, text, milliseconds } = drillOpen ?? {
-    ...{ outcome: 'unknown' as const, milliseconds: 0 },
+    outcome: 'unknown' as const,
+    milliseconds: 0,
     text: `${failure?.Error}: ${parseCauseMessage(failure?.Cause ?? '')}`,
   };
   if (outcome === 'passed' || outcome === 'failed')
@@ -104,7 +125,10 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
 }
 
 const RESTORE_STEP = 'restore the snapshots';
-const buildPassedResult = (names: readonly string[]): DrillStepResult => ({ outcome: 'passed', text: names.join(', ') });
+const buildPassedResult = (names: readonly string[]): DrillStepResult => ({
+  outcome: 'passed',
+  text: names.join(', '),
+});
 
 /** Restore errors that show the set is bad. Any other error gives the outcome `unknown`. */
 const SET_DAMAGE_ERRORS = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/core/ports.ts';
 import { type DrillRecord, findDecidingStep } from '../../src/core/sets/drill.ts';
-import { toFailedStepResult, type DrillStepResult } from '../drill-results.ts';
+import { type DrillStepResult, toFailedStepResult } from '../drill-results.ts';
 
 export type Step = DrillRecord['steps'][number];
 

@@ -1,5 +1,5 @@
-import { formatBytes } from '../../src/core/format-bytes.ts';
 import type { Opened } from '../../src/core/drills/opened.ts';
+import { formatBytes } from '../../src/core/format-bytes.ts';
 import { formatSetId } from '../../src/core/names.ts';
 import type { ByteFilter, Clock } from '../../src/core/ports.ts';
 import type { Finding } from '../../src/core/proof.ts';
@@ -7,10 +7,10 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
-import { expandChunks } from '../../src/vault/verify-chunks.ts';
-import { verifySet, type SetVerification } from '../../src/vault/sets/verify-set.ts';
+import { type SetVerification, verifySet } from '../../src/vault/sets/verify-set.ts';
 import { verifyArtifactContent } from '../../src/vault/verify/deep.ts';
 import { verifyArtifact } from '../../src/vault/verify/verify-artifacts.ts';
+import { expandChunks } from '../../src/vault/verify-chunks.ts';
 import { toFailedStepResult } from '../drill-results.ts';
 import type { drillOpen } from './contract.ts';
 
@@ -54,7 +54,12 @@ const findWorstResult = (results: readonly FileResult[]): FileResult | undefined
 class OutOfTime extends Error {}
 
 /** Reads one file completely, decrypting it if permitted. Reports `unopened` if the time limit is reached. */
-async function checkFileWithDeadline(part: Part, proof: SetVerification, ports: DrillOpenPorts, began: number): Promise<FileResult> {
+async function checkFileWithDeadline(
+  part: Part,
+  proof: SetVerification,
+  ports: DrillOpenPorts,
+  began: number,
+): Promise<FileResult> {
   let read = 0;
   const onBytes = (count: number) => {
     read += count;
@@ -78,14 +83,22 @@ async function checkFile(
   const { protocol } = proof;
   const findings: Finding[] = [];
   const files = await expandChunks(vault, [part], findings);
-  const skipReason = protocol === undefined ? 'this version does not know its ledger' : explainWhyUndecryptable(files, decrypt);
+  const skipReason =
+    protocol === undefined ? 'this version does not know its ledger' : explainWhyUndecryptable(files, decrypt);
   if (skipReason !== undefined || protocol === undefined) {
     for (const { artifact } of files) findings.push(...(await verifyArtifact(artifact, { vault, onBytes })));
   } else {
-    await verifyArtifactContent(part, { ...proof, protocol }, { vault, onBytes, ...(decrypt && { decrypt }) }, findings);
+    await verifyArtifactContent(
+      part,
+      { ...proof, protocol },
+      { vault, onBytes, ...(decrypt && { decrypt }) },
+      findings,
+    );
   }
-  const getFindingTexts = (level: Finding['level']) => findings.filter((each) => each.level === level).map(({ text }) => text);
-  const [violations, unread] = [getFindingTexts('violation'), getFindingTexts('unknown')];
+  const getFindingTexts = (level: Finding['level']) =>
+    findings.filter((each) => each.level === level).map(({ text }) => text);
+  const violations = getFindingTexts('violation');
+  const unread = getFindingTexts('unknown');
   if (violations.length > 0) return { outcome: 'failed', text: violations.join('; ') };
   const why = [skipReason, ...unread].filter((text) => text !== undefined).join('; ');
   if (why !== '') return { outcome: 'unopened', text: `${why}. Its stored bytes are those that were sealed` };

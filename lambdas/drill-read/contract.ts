@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { CopyQueryResult, CopyQueryRequest } from '../../src/core/drills/readings.ts';
+import { CopyQueryRequest, CopyQueryResult } from '../../src/core/drills/readings.ts';
 import { defineStep } from '../../src/core/step.ts';
 
 /**

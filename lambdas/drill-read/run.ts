@@ -2,8 +2,8 @@ import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Connection } from '../../src/io/postgres/connection.ts';
 import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
-import { createFactsQuerier, beginSnapshot } from '../../src/io/postgres/sessions/query-facts.ts';
-import { quoteLiteral, openSession, type Session } from '../../src/io/postgres/sessions/session.ts';
+import { beginSnapshot, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
+import { openSession, quoteLiteral, type Session } from '../../src/io/postgres/sessions/session.ts';
 import type { drillRead } from './contract.ts';
 
 /** Exists on every PostgreSQL server. */
@@ -31,7 +31,12 @@ type Login = Omit<InputOf<typeof drillRead>, 'queries'>;
 
 async function withSession<T>(login: Login, database: string, work: (session: Session) => Promise<T>): Promise<T> {
   // The network is isolated, so the server’s certificate need not be verified.
-  const connectionOptions = { sslMode: 'prefer', sslRootCert: undefined, via: [], tools: undefined } satisfies Partial<Connection>;
+  const connectionOptions = {
+    sslMode: 'prefer',
+    sslRootCert: undefined,
+    via: [],
+    tools: undefined,
+  } satisfies Partial<Connection>;
   const session = await openSession({ ...login, database, ...connectionOptions }, { environment: {} });
   try {
     return await work(session);

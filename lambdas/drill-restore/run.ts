@@ -1,7 +1,7 @@
-import { DRILL_TAG, type DrillNetwork, buildDrillTags } from '../../src/core/drills/copies.ts';
+import { buildDrillTags, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
 import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import { hasSnapshotTags, getNextCopyStep, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
+import { getNextCopyStep, hasSnapshotTags, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
@@ -70,5 +70,6 @@ async function assertSnapshotUsable(target: RdsTarget, copies: SnapshotCopies): 
   const found = await copies.snapshot(target);
   if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new DrillSnapshotGone(id, `its status is ${found.status}`);
-  if (!hasSnapshotTags(target, found.tags)) throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
+  if (!hasSnapshotTags(target, found.tags))
+    throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
 }

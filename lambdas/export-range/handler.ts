@@ -6,6 +6,10 @@ import { run } from './run.ts';
 import { readBundledGenesis, withSealCheck } from './seals.ts';
 
 export const handler = serve(exportRange, run, (env, journal) => {
-  const [openChain, genesis] = [createChainOpener(env), readBundledGenesis(import.meta.dirname)];
-  return { ...createVaultPorts(env), openChain: genesis === undefined ? openChain : withSealCheck(openChain, genesis, journal) };
+  const openChain = createChainOpener(env);
+  const genesis = readBundledGenesis(import.meta.dirname);
+  return {
+    ...createVaultPorts(env),
+    openChain: genesis === undefined ? openChain : withSealCheck(openChain, genesis, journal),
+  };
 });

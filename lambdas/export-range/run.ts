@@ -1,7 +1,7 @@
 import {
+  buildChainFileName,
   type ChainAgreement,
   ChainRecord,
-  buildChainFileName,
   HistoryDamaged,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
@@ -20,7 +20,7 @@ import {
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { openChainFile } from '../../src/vault/chain/file.ts';
-import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
+import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
 import { assertHeld } from '../../src/vault/leases.ts';
@@ -68,7 +68,9 @@ async function fetchExpectedRange(
   for (const { number, hash } of [evidence.end, ...(base === null ? [] : [base])]) {
     const now = number === end ? endHash : number === start - 1 ? parentHash : hash;
     if (now === hash) continue;
-    throw createReorgError(`block ${number} of ${monitor.name} is ${now ?? 'missing'}, but the network agreed on ${hash}`);
+    throw createReorgError(
+      `block ${number} of ${monitor.name} is ${now ?? 'missing'}, but the network agreed on ${hash}`,
+    );
   }
   return { start, end, parentHash, endHash };
 }
@@ -119,8 +121,15 @@ async function storeChainFile(
   { monitor, compression, sealCheck }: ChainSource,
   { vault, signal, onBlocks }: ExportPorts,
 ): Promise<RangeFile | undefined> {
-  const blocks = countBlocks(monitor.streamBlocks(expected.start, expected.end, signal), (count) => onBlocks?.(expected, count));
-  const { bytes, getVerifiedRange: proven } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
+  const blocks = countBlocks(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
+    onBlocks?.(expected, count),
+  );
+  const { bytes, getVerifiedRange: proven } = verifyBlockStream(
+    blocks,
+    expected,
+    await createKeccak256(),
+    sealCheck?.(),
+  );
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
     const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, name), bytes, {

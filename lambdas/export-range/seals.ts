@@ -5,8 +5,8 @@ import type { Journal } from '../../src/core/ports.ts';
 import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
-import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
 import { createSealCheckFactory } from '../../src/protocols/ethereum/seals/seal-check.ts';
+import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
 import { GenesisList } from './contract.ts';
 
 type ChainOpener = (node: string) => Promise<ChainSource>;

@@ -8,5 +8,8 @@ import { run } from './run.ts';
 
 export const handler = serve(finishCapture, run, (env) => {
   const ports = createVaultPorts(env);
-  return { ...ports, captures: combineCaptureTrackers(createDeployedCaptureEnds({ ...ports, rds: createRdsClient() })) };
+  return {
+    ...ports,
+    captures: combineCaptureTrackers(createDeployedCaptureEnds({ ...ports, rds: createRdsClient() })),
+  };
 });

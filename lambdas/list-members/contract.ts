@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { DisabledMembers } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
-import { MEMBERS_PER_PAGE, MAX_MEMBER_PAGES } from '../../src/core/members/pages.ts';
+import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 

@@ -1,5 +1,5 @@
 import { evaluateMemberAlarms } from '../../src/core/members/alarms.ts';
-import { measureLaggingMembers, type MeasuredMember, type MemberMetrics } from '../../src/core/members/gauges.ts';
+import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '../../src/core/members/gauges.ts';
 import { isCheckDue, isDeliveryDue, type Member, type MemberId } from '../../src/core/members/members.ts';
 import { paginateMembers } from '../../src/core/members/pages.ts';
 import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
@@ -47,7 +47,8 @@ export async function run(
   // Members whose receipts cannot be read count as suspended, and do not stop the others.
   const unknown = [...unreadable, ...damaged];
   for (const { id, fault } of unknown) journal.failure('unreadable', { member: id }, fault);
-  const [busy, now] = [await atWork(), clock.now()];
+  const busy = await atWork();
+  const now = clock.now();
   const counts = { MEMBER_SUSPENDED: unknown.length, MEMBER_LAGS: 0, BACKFILL_STALLED: 0 };
   const measured: MeasuredMember[] = [];
   for (const { member, chains, lastReceiptAt, totals, progress } of statuses) {
@@ -81,7 +82,10 @@ function needsDelivery({ member, chains, readBack }: MemberSummary, now: Date): 
 }
 
 /** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
-async function waitForFinishedMembers(members: readonly MemberId[], { listBusyMembers: atWork, wait }: ListMembersPorts): Promise<MemberId[]> {
+async function waitForFinishedMembers(
+  members: readonly MemberId[],
+  { listBusyMembers: atWork, wait }: ListMembersPorts,
+): Promise<MemberId[]> {
   if (members.length === 0) return [];
   await wait(EXECUTION_END_DELAY_MS);
   const still = await atWork();

@@ -15,12 +15,18 @@ import {
   SUSPENDED_BY_HAND,
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
-import { parseArnPartition, getRegionPartition, REGION } from '../../src/core/partitions.ts';
+import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
 import { listKnownChains } from '../../src/vault/manifests.ts';
-import { updateMember, type RegistryPorts, readMember, assertChangeRateLimit, registerDestination } from '../../src/vault/members/members.ts';
+import {
+  assertChangeRateLimit,
+  type RegistryPorts,
+  readMember,
+  registerDestination,
+  updateMember,
+} from '../../src/vault/members/members.ts';
 import { type ChainHeads, readChainHeads, readMemberStatus } from '../../src/vault/members/status.ts';
-import type { Handler, ApiPorts, Call } from './call.ts';
-import { isBarredFromRejoining, createMemberRemovedError } from './removed-members.ts';
+import type { ApiPorts, Call, Handler } from './call.ts';
+import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
 type MemberRoute = Extract<RouteId, 'getMember' | 'putDestination' | 'deleteDestination' | 'patchMember' | 'postCheck'>;
 
@@ -40,12 +46,21 @@ export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
   putDestination: async (call, ports) => {
     const destination = validateDestination(call, ports);
     const registry = await openRateLimitedRegistry(call, ports);
-    return toMemberView(await registerDestination({ ...registry, permit: assertNotSuspendedByOperator }, call.id, destination, call.body.again));
+    return toMemberView(
+      await registerDestination(
+        { ...registry, permit: assertNotSuspendedByOperator },
+        call.id,
+        destination,
+        call.body.again,
+      ),
+    );
   },
   deleteDestination: async ({ id, by }, { vault, clock, network }) => {
     await requireRegisteredMember(vault, id);
     // No rate limit is needed: a member must register again before it can leave again.
-    return toMemberView((await updateMember({ vault, clock, network, by }, id, { what: 'leave', byItself: true })).value);
+    return toMemberView(
+      (await updateMember({ vault, clock, network, by }, id, { what: 'leave', byItself: true })).value,
+    );
   },
   patchMember: async (call, ports) => {
     const { environmentBackupTarget, chains, chainFiles } = call.body;
@@ -140,12 +155,20 @@ function validateDestination(
   // The caller's ARN gives our AWS partition, because calls cannot cross partitions.
   if (getRegionPartition(region) !== parseArnPartition(by)) {
     const message = `region: ${region} belongs to another partition of AWS, where nothing can be delivered`;
-    throw new ApiRefused('RequestInvalid', message, `Name a bucket in a Region of the partition ${parseArnPartition(by)}.`);
+    throw new ApiRefused(
+      'RequestInvalid',
+      message,
+      `Name a bucket in a Region of the partition ${parseArnPartition(by)}.`,
+    );
   }
   const [, accountOfName, regionOfName] = REGIONAL_NAME.exec(bucket) ?? [];
   if (accountOfName !== undefined && (accountOfName !== account || regionOfName !== region)) {
     const remedy = 'Correct the name or the Region, or call with the account that owns the bucket.';
-    throw new ApiRefused('NameElsewhere', `by its name ${bucket} belongs to ${accountOfName} in ${regionOfName}`, remedy);
+    throw new ApiRefused(
+      'NameElsewhere',
+      `by its name ${bucket} belongs to ${accountOfName} in ${regionOfName}`,
+      remedy,
+    );
   }
   const [, , , regionOfKey, accountOfKey] = kmsKey?.split(':') ?? [];
   if (kmsKey !== undefined && (accountOfKey !== account || regionOfKey !== region)) {

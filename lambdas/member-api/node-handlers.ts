@@ -4,7 +4,7 @@ import { findListedObject } from '../../src/vault/chain/listed-object.ts';
 import { readChainProgress } from '../../src/vault/chain/progress.ts';
 import { readSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
 import { listVaultNodes } from '../../src/vault/manifests.ts';
-import type { Handler, ApiPorts, Call } from './call.ts';
+import type { ApiPorts, Call, Handler } from './call.ts';
 import { readHistoryPage } from './pages.ts';
 
 type NodeRoute = Extract<RouteId, 'getBackup' | 'putBackup' | 'patchBackup' | 'getNodeHistory' | 'getDownload'>;
@@ -14,7 +14,8 @@ export const nodeHandlers: { readonly [Id in NodeRoute]: Handler<Id> } = {
   getBackup: ({ id }, ports) => readBackupView(id, ports),
   putBackup: (call, ports) => set(call, call.body, ports),
   patchBackup: (call, ports) => set(call, call.body, ports),
-  getNodeHistory: async ({ id, query: { after } }, ports) => readHistoryPage(ports.vault, await requireKnownChain(id, ports), after),
+  getNodeHistory: async ({ id, query: { after } }, ports) =>
+    readHistoryPage(ports.vault, await requireKnownChain(id, ports), after),
   getDownload: async ({ id, query: { seq, key } }, ports) => {
     const listed = await findListedObject(ports.vault, await requireKnownChain(id, ports), seq, key);
     if (listed === undefined) {

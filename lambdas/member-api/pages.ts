@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../src/core/members/api.ts';
 import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
-import { readCitedRecord, HISTORY } from '../../src/vault/chain/history.ts';
+import { HISTORY, readCitedRecord } from '../../src/vault/chain/history.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
 import { readSealedManifest } from '../../src/vault/manifest-log.ts';
 import { listVaultNodes } from '../../src/vault/manifests.ts';
@@ -14,8 +14,8 @@ import {
   readSignedDocuments,
 } from '../../src/vault/members/documents.ts';
 import { readMember } from '../../src/vault/members/members.ts';
-import type { Handler, ApiPorts } from './call.ts';
-import { isBarredFromRejoining, createMemberRemovedError } from './removed-members.ts';
+import type { ApiPorts, Handler } from './call.ts';
+import { createMemberRemovedError, isBarredFromRejoining } from './removed-members.ts';
 
 /** Keeps a page, encoded as JSON, well below Lambda's 6 MB response limit. */
 const MAX_PAGE_BYTES = 2_000_000;
@@ -27,7 +27,9 @@ const MAX_PAGE_MANIFESTS = 50;
 const READ_CONCURRENCY = 16;
 
 /** The routes that return documents of the vault, in numbered pages. */
-export const pageHandlers: { readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: Handler<Id> } = {
+export const pageHandlers: {
+  readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: Handler<Id>;
+} = {
   getReceipts: async ({ id, query: { after } }, { vault }) => {
     const { documents, next } = await readSignedDocumentPage(vault, RECEIPTS, id, after);
     return { receipts: documents, next };
@@ -59,7 +61,12 @@ export async function readHistoryPage(vault: ApiPorts['vault'], node: string, af
 }
 
 /** A member's signed documents of one kind after number `after`. Rejects with `NotADocument`. */
-async function readSignedDocumentPage<T extends MemberDocument>(vault: ApiPorts['vault'], kind: DocumentKind<T>, id: string, after: number) {
+async function readSignedDocumentPage<T extends MemberDocument>(
+  vault: ApiPorts['vault'],
+  kind: DocumentKind<T>,
+  id: string,
+  after: number,
+) {
   const last = await findNewestDocumentSeq(vault, kind, id);
   const documents: Signed[] = [];
   let bytes = 0;
@@ -76,7 +83,11 @@ async function readSignedDocumentPage<T extends MemberDocument>(vault: ApiPorts[
 }
 
 /** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
-async function resolveMemberChain(vault: ApiPorts['vault'], id: string, requested: string | undefined): Promise<string> {
+async function resolveMemberChain(
+  vault: ApiPorts['vault'],
+  id: string,
+  requested: string | undefined,
+): Promise<string> {
   const member = (await readMember(vault, id))?.value;
   if (isBarredFromRejoining(member)) throw createMemberRemovedError(id);
   const chains = member?.chains ?? null;

@@ -2,14 +2,21 @@ import { type Context, Hono } from 'hono';
 import * as z from 'zod';
 import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import { ApiRefused, MAX_REQUEST_BODY_BYTES, REFUSALS, ROUTES, type Route, type RouteId } from '../../src/core/members/api.ts';
+import {
+  ApiRefused,
+  MAX_REQUEST_BODY_BYTES,
+  REFUSALS,
+  ROUTES,
+  type Route,
+  type RouteId,
+} from '../../src/core/members/api.ts';
 import { MemberActRefused, TooManyActs } from '../../src/core/members/members.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { readMember } from '../../src/vault/members/members.ts';
 import { triggerDelivery } from '../trigger-delivery.ts';
-import type { Handler, ApiPorts, Call } from './call.ts';
-import { type Caller, getCaller, authorizeCaller } from './callers.ts';
+import type { ApiPorts, Call, Handler } from './call.ts';
+import { authorizeCaller, type Caller, getCaller } from './callers.ts';
 import type { ApiEvent, memberApi } from './contract.ts';
 import { memberHandlers } from './member-handlers.ts';
 import { nodeHandlers } from './node-handlers.ts';
@@ -23,7 +30,9 @@ type Env = { Bindings: { readonly caller: Caller | undefined } };
 export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Promise<OutputOf<typeof memberApi>> {
   // API Gateway can pass HTTP methods that the `Request` constructor rejects.
   const method = METHODS.includes(event.httpMethod) ? event.httpMethod : 'OPTIONS';
-  const response = await createRouter(ports).fetch(toFetchRequest({ ...event, httpMethod: method }), { caller: getCaller(event) });
+  const response = await createRouter(ports).fetch(toFetchRequest({ ...event, httpMethod: method }), {
+    caller: getCaller(event),
+  });
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' };
   return { statusCode: response.status, headers, body: await response.text() };
 }
@@ -52,7 +61,8 @@ function createRouter(ports: ApiPorts): Hono<Env> {
       const answer = await getHandler(name)({ id, account, by, body, query } as Call, ports);
       const n = isMemberWrite ? await readMemberVersion(id, ports) : 0;
       // The execution name includes the version: an execution for an earlier version may already have read the member.
-      if (n !== before) await triggerDelivery(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
+      if (n !== before)
+        await triggerDelivery(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
       return context.json(route.answer.parse(answer) as object, route.status);
     });
   }

@@ -1,6 +1,6 @@
 import { type BlockRange, splitBlockRange } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
+import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { planRanges } from './contract.ts';
 

@@ -1,6 +1,6 @@
 import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
 import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
-import { type RdsAddress, toRdsRef, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import { type RdsAddress, type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { preflight } from './contract.ts';
 

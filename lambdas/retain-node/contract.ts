@@ -9,7 +9,9 @@ const keep = z.int().min(1).max(10_000).optional();
 /** How many sets to keep of each node: `retention` and `timeZone` of the config. Default: all. */
 export const RetainPolicy = z.strictObject({
   keep: z.strictObject({
-    ...{ keepLast: keep, daily: keep, weekly: keep },
+    keepLast: keep,
+    daily: keep,
+    weekly: keep,
     /** Only for nodes with snapshots in RDS, because these have a quota. Other nodes keep all sets. */
     onlyWithSnapshots: z.literal(true).optional(),
   }),

@@ -19,7 +19,9 @@ export async function run(
   const { onlyWithSnapshots, ...keep } = policy.keep;
   const nodeSnapshots = await snapshots.list(node);
   const plan = await planRetention({
-    ...{ vault, node, timeZone: policy.timeZone },
+    vault,
+    node,
+    timeZone: policy.timeZone,
     keep: onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep,
     now: clock.now(),
     publicKeys: [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])],

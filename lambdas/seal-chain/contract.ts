@@ -31,7 +31,12 @@ export const sealChain = defineStep({
     head: BlockNumber,
   }),
   errors: [
-    ...[ChainDamaged, HistoryDamaged, HistoryMoved, NodeUnavailable, ReorganisedMeanwhile, StaleFence],
+    ChainDamaged,
+    HistoryDamaged,
+    HistoryMoved,
+    NodeUnavailable,
+    ReorganisedMeanwhile,
+    StaleFence,
     KmsUnavailable,
     VaultUnavailable,
   ] as const,

@@ -7,7 +7,7 @@ import {
 import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
-import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
+import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { type SealHistoryPorts, sealHistory } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
 import { assertHeld, endLease, readLatestLease } from '../../src/vault/leases.ts';

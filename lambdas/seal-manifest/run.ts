@@ -29,5 +29,10 @@ export async function run(
 
 function toOutput({ value, sha256 }: StoredManifest): OutputOf<typeof sealManifest> {
   const { node, seq, verdict } = value;
-  return { set: formatSetId(node, seq), seq, manifest: sha256, verdict: verdict.status === 'proven' ? 'proven' : 'unknown' };
+  return {
+    set: formatSetId(node, seq),
+    seq,
+    manifest: sha256,
+    verdict: verdict.status === 'proven' ? 'proven' : 'unknown',
+  };
 }

@@ -2,8 +2,8 @@ import type { ECSClient } from '@aws-sdk/client-ecs';
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { readSecretValue } from '../../src/aws/read-secret.ts';
 import { type DeployedSource, ENDED } from '../../src/aws/sets/deployed-captures.ts';
-import { type DumpTaskPlacement, createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
-import { type LambdaStorage, type Store, createLambdaSource } from '../../src/aws/sets/lambda-captures.ts';
+import { createDumpTaskSource, type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
+import { createLambdaSource, type LambdaStorage, type Store } from '../../src/aws/sets/lambda-captures.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
 import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
 import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
@@ -60,7 +60,9 @@ export function createDeployedSource(source: CaptureSource | undefined, deps: Ca
 function createFetchedSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
   const take = async (store: Store, order: CaptureOrder) => {
     const secretId = getComponentSecretName(order.network, order.node, order.component);
-    return withSecretCopy(secretId, order, deps.secrets, store, (both) => captureFetchedComponent(source, deps, both, order));
+    return withSecretCopy(secretId, order, deps.secrets, store, (both) =>
+      captureFetchedComponent(source, deps, both, order),
+    );
   };
   return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
 }
@@ -92,7 +94,12 @@ async function captureNodeIdentities(
   const credentials = { ...client, clientSecret: () => readSecretValue(clientSecretArn, secrets) };
   const calls = { http, now: () => clock.now() };
   const recordAbsence = (why: LedgerholdError) => captureAbsence(order, why, participant, deps);
-  const captured = await captureIdentities({ url, auth: credentials, registered: participant }, calls, store, recordAbsence);
+  const captured = await captureIdentities(
+    { url, auth: credentials, registered: participant },
+    calls,
+    store,
+    recordAbsence,
+  );
   return addScanNotes(captured, source, deps);
 }
 

@@ -1,12 +1,12 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { findKeyProblem, createKeyInspector } from '../../src/aws/key-states.ts';
+import { createKeyInspector, findKeyProblem } from '../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { createTopologyReader } from '../../src/aws/replication/topology.ts';
 import { readSecretState } from '../../src/aws/secret-states.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { fetchSnapshotQuotaUsage } from '../../src/aws/snapshots/quotas.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
+import { fetchSnapshotQuotaUsage } from '../../src/aws/snapshots/quotas.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { createRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
 import { createEmfGauges } from '../emf-gauges.ts';
@@ -19,7 +19,9 @@ import { run } from './run.ts';
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {
-  const [kms, rds, secrets] = [new KMSClient(LIMITS), createRdsClient(), new SecretsManagerClient(LIMITS)];
+  const kms = new KMSClient(LIMITS);
+  const rds = createRdsClient();
+  const secrets = new SecretsManagerClient(LIMITS);
   const ports = createVaultPorts(env);
   return {
     ...ports,

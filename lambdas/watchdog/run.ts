@@ -1,20 +1,20 @@
 import pLimit from 'p-limit';
 import { type ChainSettings, findDueSlot } from '../../src/core/chain/settings.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import type { LogFields, Clock } from '../../src/core/ports.ts';
+import type { Clock, LogFields } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { readCurrentSettings } from '../../src/vault/chain/settings.ts';
 import { loadTrustedKeys } from '../../src/vault/trust.ts';
 import type { WatchedNode, watchdog } from './contract.ts';
-import { measureHistory, countConsensusStalls } from './watch-chain.ts';
+import { countConsensusStalls, measureHistory } from './watch-chain.ts';
 import { type KeyPorts, measureKeys } from './watch-keys.ts';
 import {
+  countOrderRejections,
   measureDrill,
   measureIdentities,
   measureSchedule,
   measureSets,
-  countOrderRejections,
   type WatchContext,
 } from './watch-node.ts';
 import { measureReplication, type ReplicationPorts } from './watch-replication.ts';
@@ -55,9 +55,16 @@ export async function run(
   const limit = pLimit(NODE_CONCURRENCY);
   const watch = async (watched: WatchedNode) => {
     const snapshotThere = async (id: string) => (await getInventory()).available.has(id);
-    const turn = async (): Promise<WatchContext> => ({ network, now: clock.now(), trust: await trust(), snapshotThere });
+    const turn = async (): Promise<WatchContext> => ({
+      network,
+      now: clock.now(),
+      trust: await trust(),
+      snapshotThere,
+    });
     // Query RDS even if the vault is unreadable.
-    await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () => measureReplication(network, watched, ports));
+    await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () =>
+      measureReplication(network, watched, ports),
+    );
     return watchNode(watched, turn, ports, measurer);
   };
   const [seen] = await Promise.all([
@@ -80,7 +87,10 @@ export async function run(
   return { watched, unreadable: nodes.length - watched };
 }
 
-const EMPTY_INVENTORY: Promise<SnapshotInventory> = Promise.resolve({ available: new Set<string>(), keys: new Set<string>() });
+const EMPTY_INVENTORY: Promise<SnapshotInventory> = Promise.resolve({
+  available: new Set<string>(),
+  keys: new Set<string>(),
+});
 
 /** Measures one node. Resolves to whether the vault could be read. */
 async function watchNode(

@@ -1,14 +1,14 @@
 import { ChainRecord } from '../../src/core/chain/chain.ts';
 import { describeReplacement } from '../../src/core/chain/observations.ts';
 import { type CurrentSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
-import { type Finding, getFindingsStatus, createViolation } from '../../src/core/proof.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../src/core/proof.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { readChainManifestsNewestFirst, findNewestSignedManifest } from '../../src/vault/chain/newest-history.ts';
+import { findNewestSignedManifest, readChainManifestsNewestFirst } from '../../src/vault/chain/newest-history.ts';
 import { findRecentReplacement, readRecoveryPoint } from '../../src/vault/chain/observations.ts';
 import { readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
-import { readOrAddFinding } from '../../src/vault/verify-log.ts';
 import type { NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
+import { readOrAddFinding } from '../../src/vault/verify-log.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
 import type { WatchContext } from './watch-node.ts';
@@ -53,7 +53,11 @@ export async function measureHistory(
  * Returns the seconds since the recovery point or the last settings change, whichever is later. Returns 0 if the
  * chain's backups are disabled, and undefined if neither time is known.
  */
-function computeRpoAge({ enabled, since }: CurrentSettings, recoveryPoint: string | undefined, now: Date): number | undefined {
+function computeRpoAge(
+  { enabled, since }: CurrentSettings,
+  recoveryPoint: string | undefined,
+  now: Date,
+): number | undefined {
   if (!enabled) return 0;
   const from = [recoveryPoint, since].flatMap((each) => (typeof each === 'string' ? [Date.parse(each)] : []));
   return from.length === 0 ? undefined : Math.max(0, now.getTime() - Math.max(...from)) / 1000;
@@ -74,7 +78,8 @@ async function findMissingFiles(
     const { name, size } = record.value.file;
     const file = getChainFileKey(node, name);
     const stored = await vault.stat(file);
-    if (stored?.size !== size) findings.push(createViolation('ARTIFACT_MISSING', file, `${file} is missing or incomplete`));
+    if (stored?.size !== size)
+      findings.push(createViolation('ARTIFACT_MISSING', file, `${file} is missing or incomplete`));
   }
   return findings;
 }

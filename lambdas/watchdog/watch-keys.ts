@@ -33,7 +33,9 @@ export async function measureKeys(network: string, ownKeys: readonly string[], p
   // Check each key once, although many snapshots and sets share it.
   const keys = [...new Set([...ownKeys, ...kept.byKey.keys()])];
   const checkKeyAtRisk = async (key: string): Promise<boolean> => {
-    const keyStatus: KmsKeyStatus = ownKeySet.has(key) ? { fault: await ports.findKeyProblem(key) } : await ports.inspectKey(key);
+    const keyStatus: KmsKeyStatus = ownKeySet.has(key)
+      ? { fault: await ports.findKeyProblem(key) }
+      : await ports.inspectKey(key);
     const sets = formatSetRanges(vaultKeys.includes(key) ? kept.all : (kept.byKey.get(key) ?? []));
     const about = { key, ...(sets !== '' && { sets }) };
     if (keyStatus.unseen !== undefined) journal.note('key not watched', { ...about, why: keyStatus.unseen });

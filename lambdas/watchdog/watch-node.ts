@@ -4,8 +4,8 @@ import { toSlot } from '../../src/core/schedule.ts';
 import { isAbsence } from '../../src/core/sets/absent-identities.ts';
 import type { EndReceipt } from '../../src/core/sets/receipts.ts';
 import { readNewestDrill } from '../../src/vault/sets/drills.ts';
-import { type NewestAttempt, findNewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
-import { type SetStatus, readNewestSetStatuses } from '../../src/vault/sets/status.ts';
+import { findNewestAttempt, type NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
+import { readNewestSetStatuses, type SetStatus } from '../../src/vault/sets/status.ts';
 import type { Trust } from '../../src/vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
@@ -32,7 +32,13 @@ export async function measureSets(watched: WatchedNode, context: WatchContext, p
   const { network, now, trust, snapshotThere } = context;
   const { vault, gauges, protocolNamed, heads } = ports;
   const near = heads.get(node) ?? 0;
-  const { newest, proven } = await readNewestSetStatuses(vault, node, { network, trust, protocolNamed, isSnapshotAvailable: snapshotThere, near });
+  const { newest, proven } = await readNewestSetStatuses(vault, node, {
+    network,
+    trust,
+    protocolNamed,
+    isSnapshotAvailable: snapshotThere,
+    near,
+  });
   heads.set(node, newest?.seq ?? 0);
   for (const component of components) {
     // The data of a set is at least as new as the start of its capture. Without a start there is no age.
@@ -54,7 +60,8 @@ export async function measureSets(watched: WatchedNode, context: WatchContext, p
     count((each) => each.level === 'violation' && !isOrderViolation(each)),
     { network, node },
   );
-  if (identities !== undefined) gauges.set('IdentitiesMissing', areIdentitiesMissing(newest) ? 1 : 0, { network, node });
+  if (identities !== undefined)
+    gauges.set('IdentitiesMissing', areIdentitiesMissing(newest) ? 1 : 0, { network, node });
   return { newest, violations: count(isOrderViolation) };
 }
 
@@ -86,7 +93,11 @@ export async function measureSchedule(
   ports: WatchdogPorts,
   due: Date | null = findLastCronStart(everySeconds, timeZone, now),
 ): Promise<NewestAttempt> {
-  const attempt = await findNewestAttempt(ports.vault, node, toSlot(due ?? findLastCronStart(everySeconds, timeZone, now)));
+  const attempt = await findNewestAttempt(
+    ports.vault,
+    node,
+    toSlot(due ?? findLastCronStart(everySeconds, timeZone, now)),
+  );
   const { gauges, journal } = ports;
   for (const { code, text } of attempt.findings) journal.note('found', { node, code, text });
   gauges.set('ScheduleSilence', attempt.claimed || due === null ? 0 : getElapsedSeconds(due, now), { network, node });
@@ -131,7 +142,11 @@ function isSecretOutdated(newest: SetStatus | undefined, current: string | undef
 const getStoredSecretVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];
 
 /** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
-export async function measureDrill({ node }: WatchedNode, context: WatchContext, { vault, gauges }: WatchdogPorts): Promise<void> {
+export async function measureDrill(
+  { node }: WatchedNode,
+  context: WatchContext,
+  { vault, gauges }: WatchdogPorts,
+): Promise<void> {
   const { network, now, trust } = context;
   const drill = await readNewestDrill(vault, node, trust);
   if (drill === undefined) return;

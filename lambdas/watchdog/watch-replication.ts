@@ -1,7 +1,7 @@
 import type { Gauges, Journal } from '../../src/core/ports.ts';
-import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
 import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
-import { toRdsRef, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
+import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import type { WatchedNode } from './contract.ts';
 
@@ -27,7 +27,9 @@ export async function measureReplication(
     const found = detectRdsReplication(source, await natureInRds(source), declared);
     if (found !== undefined) parts.push({ id: `${node}/${component}`, role, laws, declared, found });
   }
-  const failures = parts.flatMap((part) => listReplicationConcerns(part, parts)).filter(({ level }) => level === 'fail');
+  const failures = parts
+    .flatMap((part) => listReplicationConcerns(part, parts))
+    .filter(({ level }) => level === 'fail');
   for (const { text, remedy } of failures) journal.note('replication fault', { node, text, remedy });
   gauges.set('ReplicationFaults', failures.length, { network, node });
 }

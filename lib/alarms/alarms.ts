@@ -76,7 +76,9 @@ export class Alarms extends Construct {
 
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
-    const created = awsAlarms.flatMap((name) => listAlarmSubjects(name, props).flatMap((each) => this.#raise(name, each, props)));
+    const created = awsAlarms.flatMap((name) =>
+      listAlarmSubjects(name, props).flatMap((each) => this.#raise(name, each, props)),
+    );
     for (const { alarm } of created) alarm.addAlarmAction(props.topics.tell);
     for (const { alarm } of created) alarm.addOkAction(props.topics.tell);
     this.all = created.map(({ alarm }) => alarm);

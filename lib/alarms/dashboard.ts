@@ -16,7 +16,14 @@ import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
-import { ALARMS, awsAlarms, isDrillAlarm, getAwsRule, getRunbookPath, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
+import {
+  ALARMS,
+  awsAlarms,
+  getAwsRule,
+  getRunbookPath,
+  isDrillAlarm,
+  RPO_FACTOR,
+} from '../../src/core/alarms/alarms.ts';
 import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
 import { getDashboardName } from '../../src/core/deployed-names.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
@@ -135,7 +142,10 @@ function createQuotaGraph({ network }: LedgerDashboardProps): IWidget {
     left: [buildMetricSearch('SnapshotQuotaUsed', network, 'quota')],
     leftAnnotations: [{ value: Number(quota), color: Color.RED, label: `${quota} %` }],
     leftYAxis: { min: 0, max: 100, showUnits: false },
-    right: [buildMetricSearch('KeysEndangered', network, 'keys'), buildMetricSearch('NodesUnreadable', network, 'unreadable nodes')],
+    right: [
+      buildMetricSearch('KeysEndangered', network, 'keys'),
+      buildMetricSearch('NodesUnreadable', network, 'unreadable nodes'),
+    ],
   });
 }
 

@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { type WatchedNode, watchdog } from '../../lambdas/watchdog/contract.ts';
-import { toRdsRef, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -103,9 +103,16 @@ function formatStackArn(role: Role, service: string, rest: string): string {
 
 function allowWatchdogReads(role: Role, storage: Storage): void {
   storage.grantRead(role, [
-    ...['leases/*', 'keys/*', 'drills/*', 'settings/*'],
-    ...['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*'],
-    ...['chain/*/manifests/*', 'chain/*/records/*', 'chain/*/observations.json'],
+    'leases/*',
+    'keys/*',
+    'drills/*',
+    'settings/*',
+    'sets/*/receipts/*',
+    'sets/*/manifests/*',
+    'sets/*/tombstones/*',
+    'chain/*/manifests/*',
+    'chain/*/records/*',
+    'chain/*/observations.json',
   ]);
   allow(role, {
     because: 'It checks signatures with the public key from KMS, not with the one in the vault.',
@@ -133,7 +140,9 @@ function allowDescribingSnapshots(role: Role): void {
   allow(role, {
     because: 'It lists all snapshots of this account and Region, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) => formatStackArn(role, 'rds', each)),
+    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) =>
+      formatStackArn(role, 'rds', each),
+    ),
   });
   allow(role, {
     because: 'It reads how much of the snapshot quota is used. The quota belongs to the account and has no ARN.',

@@ -33,7 +33,8 @@ function getDeclaredReplication(
   captures: CaptureSources[string],
 ): Pick<WatchedNode, 'replication'> {
   const databases = components.flatMap(({ component, role }) => {
-    const [source, mode] = [captures[component], replication[component]];
+    const source = captures[component];
+    const mode = replication[component];
     return source === undefined || !('rds' in source) || mode === undefined
       ? []
       : [{ component, role, rds: source.rds, mode }];
@@ -42,7 +43,11 @@ function getDeclaredReplication(
 }
 
 /** The secret with the newest identities or keys of a node, if they are captured here. */
-function findIdentitiesSecret(network: string, node: string, components: CaptureSources[string]): Pick<WatchedNode, 'identities'> {
+function findIdentitiesSecret(
+  network: string,
+  node: string,
+  components: CaptureSources[string],
+): Pick<WatchedNode, 'identities'> {
   for (const [component, source] of Object.entries(components)) {
     if ('identities' in source) return { identities: getIdentitiesSecretName(network, node) };
     if ('fetched' in source) return { identities: getComponentSecretName(network, node, component) };

@@ -8,14 +8,14 @@ import { ComponentName, type NetworkName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { type AwsTarget, applyAwsTarget, addStackOutput } from '../aws-target.ts';
+import { type AwsTarget, addStackOutput, applyAwsTarget } from '../aws-target.ts';
 import { buildStateMachineArn } from '../machine-arn.ts';
 import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';
+import { buildChainAccess } from './access.ts';
 import { readGenesisList } from './genesis.ts';
 import type { ChainNodeProps } from './nodes.ts';
-import { buildChainAccess } from './access.ts';
 import { ChainSteps } from './steps.ts';
 import { ChainWorkflow } from './workflow.ts';
 
@@ -50,7 +50,8 @@ export class ChainBackup extends Construct {
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });
     const access = buildChainAccess(node, chain.chain, vpc);
     this.steps = new ChainSteps(this, 'Steps', storage, access, {
-      ...{ tick: { ...initial, timeZone }, deliveries },
+      tick: { ...initial, timeZone },
+      deliveries,
       genesis: genesis === undefined ? undefined : readGenesisList(this, genesis),
     });
     this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
@@ -75,7 +76,8 @@ export class ChainBackup extends Construct {
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
     applyAwsTarget(this, props.aws);
-    if (vpc !== undefined) addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
+    if (vpc !== undefined)
+      addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });
   }
 }

@@ -29,7 +29,15 @@ function toChainNodeProps(node: EthereumNode): ChainNodeProps {
   const monitor = toDeployedRpcNode('the monitor', node.monitor, name);
   const validators = node.validators.map((each) => toDeployedRpcNode(each.name, each, name));
   const chain = { client, monitor, validators, agreement, confirmations, blocksPerFile, compression };
-  return { node: name, protocol, chain, everySeconds: getIntervalSeconds(node), enabled, vpc, genesis: restore?.genesis };
+  return {
+    node: name,
+    protocol,
+    chain,
+    everySeconds: getIntervalSeconds(node),
+    enabled,
+    vpc,
+    genesis: restore?.genesis,
+  };
 }
 
 function toDeployedRpcNode(name: string, { rpc, auth }: RpcNode, node: string): DeployedChain['monitor'] {

@@ -1,19 +1,19 @@
 import { Duration } from 'aws-cdk-lib';
 import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { type ChainRunRequest, type BlockRange, type ChainRun, NodeUnavailable } from '../../src/core/chain/chain.ts';
+import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isEqual, executionId, createStateRefs } from '../state-ref.ts';
+import { createStateRefs, executionId, isEqual } from '../state-ref.ts';
 import {
-  type Failure,
+  buildCatchProps,
+  createChoice,
   createFailStates,
   createMapState,
-  buildCatchProps,
-  VAULT_RETRY,
   createTracedStateMachine,
+  type Failure,
   KMS_RETRY,
-  createChoice,
+  VAULT_RETRY,
 } from '../workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 

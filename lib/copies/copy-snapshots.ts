@@ -63,7 +63,8 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
 function allowSnapshotSharing(role: Role, network: string): void {
   const createArnBuilder = (resourceName: string) => (resource: string) =>
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
-  const [buildOwnArn, buildWildcardArn] = [createArnBuilder(`${getSnapshotPrefix(network)}*`), createArnBuilder('*')];
+  const buildOwnArn = createArnBuilder(`${getSnapshotPrefix(network)}*`);
+  const buildWildcardArn = createArnBuilder('*');
   // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
   const describeReason = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';

@@ -12,10 +12,10 @@ import {
 } from '../../src/core/deployed-names.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { createRetainedKey } from '../retained-key.ts';
-import { importRetainedBucket, createVaultBucket } from '../vault-bucket.ts';
+import { createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
-import { type SecondPlace, getSecondVaultLocation } from './second-vault-location.ts';
-import { type SnapshotOrigin, createSnapshotCopyRole } from './snapshot-keeper.ts';
+import { getSecondVaultLocation, type SecondPlace } from './second-vault-location.ts';
+import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role of the first account. It is named in a condition, so that the two stacks can be deployed in any order. */
 interface Writer {
@@ -119,13 +119,14 @@ function denyDeletion(bucket: Bucket, from: string, account: string): void {
       effect: Effect.DENY,
       principals: [new AnyPrincipal()],
       actions: [
-        ...[
-          's3:DeleteObject',
-          's3:DeleteObjectVersion',
-          's3:BypassGovernanceRetention',
-          's3:PutLifecycleConfiguration',
-        ],
-        ...['s3:PutBucketPolicy', 's3:DeleteBucketPolicy', 's3:DeleteBucket', 's3:PutBucketVersioning'],
+        's3:DeleteObject',
+        's3:DeleteObjectVersion',
+        's3:BypassGovernanceRetention',
+        's3:PutLifecycleConfiguration',
+        's3:PutBucketPolicy',
+        's3:DeleteBucketPolicy',
+        's3:DeleteBucket',
+        's3:PutBucketVersioning',
       ],
       resources: [bucket.bucketArn, bucket.arnForObjects('*')],
       conditions: { StringEquals: { 'aws:PrincipalAccount': from } },

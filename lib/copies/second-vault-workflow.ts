@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
-import { RDS_RETRY, VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
+import { createStateRefs, getJsonPath, isTrue } from '../state-ref.ts';
+import { createChoice, createTracedStateMachine, RDS_RETRY, VAULT_RETRY } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 

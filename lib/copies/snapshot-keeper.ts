@@ -44,7 +44,9 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
   const { partition, account: own, region: here } = Stack.of(role);
   const kinds = ['snapshot', 'cluster-snapshot'] as const;
   const copies = kinds.map((kind) => `arn:${partition}:rds:${here}:${own}:${kind}:${getSnapshotCopyPattern(network)}`);
-  const sources = kinds.map((kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`);
+  const sources = kinds.map(
+    (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`,
+  );
   allow(role, {
     because: 'It copies the snapshots that the first account shares, with names of its own.',
     actions: ['rds:CopyDBSnapshot', 'rds:CopyDBClusterSnapshot'],
@@ -73,7 +75,8 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
 function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
   const { partition, region: here } = Stack.of(role);
   const sourceKeys = `arn:${partition}:kms:${region}:${account}:key/*`;
-  const listRdsEndpoints = (...regions: string[]) => [...new Set(regions)].map((each) => buildViaServicePattern('rds', each));
+  const listRdsEndpoints = (...regions: string[]) =>
+    [...new Set(regions)].map((each) => buildViaServicePattern('rds', each));
   const viaRds = { StringLike: { 'kms:ViaService': listRdsEndpoints(region, here) } };
   allow(role, {
     because: 'RDS decrypts a shared snapshot with its key. The key’s policy in the first account must allow it too.',
@@ -84,8 +87,12 @@ function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigi
   allow(role, {
     because: 'RDS encrypts the copy with the key of the second vault.',
     actions: [
-      ...['kms:Decrypt', 'kms:DescribeKey', 'kms:Encrypt', 'kms:GenerateDataKey'],
-      ...['kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptTo'],
+      'kms:Decrypt',
+      'kms:DescribeKey',
+      'kms:Encrypt',
+      'kms:GenerateDataKey',
+      'kms:GenerateDataKeyWithoutPlaintext',
+      'kms:ReEncryptTo',
     ],
     resources: [key.keyArn],
     conditions: viaRds,

@@ -54,7 +54,9 @@ export class Drills extends Construct {
       });
     }
     this.alarms = new Alarms(this, 'Alarms', {
-      ...{ network: storage.network, topics: watch.topics, nodes: [] },
+      network: storage.network,
+      topics: watch.topics,
+      nodes: [],
       drills: { nodes: nodes.map(({ node }) => node), everyDays, stateMachine },
     });
     new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });

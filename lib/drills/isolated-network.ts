@@ -12,7 +12,10 @@ const HOST_BITS = '6';
 
 /** A security group without egress rules allows all outbound traffic. This rule matches nothing, which prevents that. */
 const DENY_ALL_EGRESS = {
-  ...{ cidrIp: '127.0.0.1/32', ipProtocol: 'icmp', fromPort: 252, toPort: 86 },
+  cidrIp: '127.0.0.1/32',
+  ipProtocol: 'icmp',
+  fromPort: 252,
+  toPort: 86,
   description: 'nothing may go out',
 };
 

@@ -11,9 +11,14 @@ const createRdsArnBuilder =
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
-const getDrillCopyArns = (role: Role): string[] => ['db', 'cluster'].map((kind) => createRdsArnBuilder(role)(kind, `${DRILL_PREFIX}*`));
-const buildRequestTagCondition = (network: string) => ({ StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network } });
-const buildResourceTagCondition = (network: string) => ({ StringEquals: { [`aws:ResourceTag/${DRILL_TAG.network}`]: network } });
+const getDrillCopyArns = (role: Role): string[] =>
+  ['db', 'cluster'].map((kind) => createRdsArnBuilder(role)(kind, `${DRILL_PREFIX}*`));
+const buildRequestTagCondition = (network: string) => ({
+  StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network },
+});
+const buildResourceTagCondition = (network: string) => ({
+  StringEquals: { [`aws:ResourceTag/${DRILL_TAG.network}`]: network },
+});
 
 /** Allows restoring the network's snapshots, only with the drill name and tag, and only into the isolated network. */
 export function allowRestoringSnapshots(role: Role, network: string, { subnetGroup }: DrillNetwork): void {

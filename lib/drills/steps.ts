@@ -24,8 +24,14 @@ export interface DrillStepsProps {
 
 /** The vault keys that must be readable to verify a set's documents. */
 const DOCUMENTS = [
-  ...['format.json', 'keys/*', 'leases/*', 'drills/*'],
-  ...['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*', 'sets/*/runs/*.snapshot.json'],
+  'format.json',
+  'keys/*',
+  'leases/*',
+  'drills/*',
+  'sets/*/receipts/*',
+  'sets/*/manifests/*',
+  'sets/*/tombstones/*',
+  'sets/*/runs/*.snapshot.json',
 ];
 
 /** The Lambdas of a drill, each with its own role. */

@@ -6,17 +6,17 @@ import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isEqual, executionId, isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
+import { createStateRefs, executionId, getJsonPath, isEqual, isTrue } from '../state-ref.ts';
 import {
-  type Failure,
+  buildCatchProps,
+  createChoice,
   createFailStates,
   createMapState,
-  buildCatchProps,
+  createTracedStateMachine,
+  type Failure,
+  KMS_RETRY,
   RDS_RETRY,
   VAULT_RETRY,
-  createTracedStateMachine,
-  KMS_RETRY,
-  createChoice,
 } from '../workflow-parts.ts';
 import type { DrillSteps } from './steps.ts';
 
@@ -46,7 +46,8 @@ export class DrillWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: DrillSteps, stateMachineName?: string) {
     super(scope, id);
-    const [flow, timeout] = [buildFlow(this, steps), Duration.hours(MAX_DRILL_HOURS)];
+    const flow = buildFlow(this, steps);
+    const timeout = Duration.hours(MAX_DRILL_HOURS);
     this.stateMachine = createTracedStateMachine(this, { flow, steps: steps.all, timeout, stateMachineName });
   }
 }
@@ -57,8 +58,12 @@ function buildOpenFilesState(scope: Construct, { open }: DrillSteps) {
   const task = open.task('Open its files', { input: { node, seq, component }, retries: [VAULT_RETRY, KMS_RETRY] });
   task.addCatch(new Succeed(scope, 'They were not opened'), buildCatchProps(failure));
   return createMapState(scope, 'Component by component', {
-    ...{ items: drillBegin.files, as: 'component', and: { node: asked.node, seq: drillBegin.seq } },
-    ...{ atOnce: FILE_CONCURRENCY, body: task, results: opened },
+    items: drillBegin.files,
+    as: 'component',
+    and: { node: asked.node, seq: drillBegin.seq },
+    atOnce: FILE_CONCURRENCY,
+    body: task,
+    results: opened,
   });
 }
 
@@ -88,7 +93,9 @@ function buildFlow(scope: Construct, steps: DrillSteps): IChainable {
     time: WaitTime.secondsPath(getJsonPath(drillRestore.waitSeconds)),
   });
   const restored = createChoice(scope, 'Are they available?', isTrue(drillRestore.done));
-  const drill = buildOpenFilesState(scope, steps).next(restoreTask.next(restored(record.next(after), wait.next(restoreTask))));
+  const drill = buildOpenFilesState(scope, steps).next(
+    restoreTask.next(restored(record.next(after), wait.next(restoreTask))),
+  );
 
   const isWanted = createChoice(scope, 'Is a drill wanted?', isTrue(drillBegin.wanted));
   return begin

@@ -174,8 +174,13 @@ function enableApiGatewayLogging(scope: Construct): CfnAccount {
     because:
       'API Gateway writes the logs of all APIs in this account and Region, and accepts no role with fewer rights.',
     actions: [
-      ...['logs:CreateLogGroup', 'logs:CreateLogStream', 'logs:DescribeLogGroups', 'logs:DescribeLogStreams'],
-      ...['logs:PutLogEvents', 'logs:GetLogEvents', 'logs:FilterLogEvents'],
+      'logs:CreateLogGroup',
+      'logs:CreateLogStream',
+      'logs:DescribeLogGroups',
+      'logs:DescribeLogStreams',
+      'logs:PutLogEvents',
+      'logs:GetLogEvents',
+      'logs:FilterLogEvents',
     ],
     resources: ['*'],
   });

@@ -11,12 +11,16 @@ import {
 } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type * as z from 'zod';
-import { buildMemberKeyPolicy, buildMemberKeyStatement, buildMemberBucketPolicy } from '../../src/core/members/policy.ts';
+import {
+  buildMemberBucketPolicy,
+  buildMemberKeyPolicy,
+  buildMemberKeyStatement,
+} from '../../src/core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
+  describeKey,
   getAccountRegionalPrefix,
   getMemberBucketName,
-  describeKey,
   MemberBucketSpec,
 } from '../../src/core/members/template.ts';
 
@@ -52,7 +56,11 @@ export class MemberBucket extends Construct {
       lifecycleRules: [{ abortIncompleteMultipartUploadAfter: Duration.days(ABORT_UPLOADS_AFTER_DAYS) }],
       removalPolicy: RemovalPolicy.RETAIN,
     });
-    const { Statement } = buildMemberBucketPolicy({ ...access, bucket: this.bucket.bucketName, keyArn: this.key?.keyArn });
+    const { Statement } = buildMemberBucketPolicy({
+      ...access,
+      bucket: this.bucket.bucketName,
+      keyArn: this.key?.keyArn,
+    });
     for (const statement of Statement) this.bucket.addToResourcePolicy(PolicyStatement.fromJson(statement));
     const reason = 'The member decides how access is logged, as for its other buckets.';
     Validations.of(this.bucket).acknowledge({ id: 'AwsSolutions-S1', reason });
@@ -82,7 +90,8 @@ function getBucketNameProps(spec: MemberBucketSpec) {
 
 function getObjectLockProps({ lock }: MemberBucketSpec) {
   if (lock === undefined) return {};
-  const [forDays, { mode }] = [Duration.days(lock.days), lock];
+  const forDays = Duration.days(lock.days);
+  const { mode } = lock;
   const objectLockDefaultRetention =
     mode === 'GOVERNANCE' ? ObjectLockRetention.governance(forDays) : ObjectLockRetention.compliance(forDays);
   return { objectLockEnabled: true, objectLockDefaultRetention };

@@ -18,7 +18,12 @@ export function buildDeliveryRoleArn(scope: Construct, { network, namedRegion }:
  * list, so this policy has all that any delivery or check may do. It may delete only canaries, and the member must
  * refuse that. The list of members is too long for a policy: `docs/decisions/0015-the-list-of-members.md`.
  */
-export function createDeliveryRole(scope: Construct, storage: Storage, accounts: MemberAccounts, assumedBy: Role): Role {
+export function createDeliveryRole(
+  scope: Construct,
+  storage: Storage,
+  accounts: MemberAccounts,
+  assumedBy: Role,
+): Role {
   const { partition } = Stack.of(scope);
   const role = new Role(scope, 'DeliveryRole', {
     roleName: getDeliveryRoleName(storage.network, storage.namedRegion),
@@ -50,7 +55,10 @@ export function createDeliveryRole(scope: Construct, storage: Storage, accounts:
     because: 'S3 encrypts with the key of the member’s bucket, if it has its own, and decrypts parts to join them.',
     actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
     resources: [`arn:${partition}:kms:*:*:key/*`],
-    conditions: { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', '*') }, ...excludeOwnAccount('aws:ResourceAccount') },
+    conditions: {
+      StringLike: { 'kms:ViaService': buildViaServicePattern('s3', '*') },
+      ...excludeOwnAccount('aws:ResourceAccount'),
+    },
   });
   return role;
 }

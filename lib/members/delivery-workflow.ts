@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, createStateRefs } from '../state-ref.ts';
-import { createMapState, VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
+import { createStateRefs, isTrue } from '../state-ref.ts';
+import { createChoice, createMapState, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';
 import type { StartDeliveries } from './start-deliveries.ts';
 

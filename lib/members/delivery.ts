@@ -11,7 +11,7 @@ import { buildStateMachineArn } from '../machine-arn.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';
-import { createDeliveryRole, buildDeliveryRoleArn } from './delivery-role.ts';
+import { buildDeliveryRoleArn, createDeliveryRole } from './delivery-role.ts';
 import { DeliveryWorkflow } from './delivery-workflow.ts';
 import { ListMembers } from './list-members.ts';
 import { MemberWorkflow } from './member-workflow.ts';

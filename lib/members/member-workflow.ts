@@ -3,8 +3,8 @@ import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-ste
 import { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, createStateRefs } from '../state-ref.ts';
-import { VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
+import { createStateRefs, isTrue } from '../state-ref.ts';
+import { createChoice, createTracedStateMachine, VAULT_RETRY } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';
 
 export interface MemberSteps {

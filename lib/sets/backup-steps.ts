@@ -111,7 +111,9 @@ class FinishCapture extends StepLambda<typeof finishCapture> {
       grant: (role) => {
         storage.grant(role, {
           read: [
-            ...['leases/*', 'sets/*/receipts/*', 'sets/*/runs/*.snapshot.json'],
+            'leases/*',
+            'sets/*/receipts/*',
+            'sets/*/runs/*.snapshot.json',
             ...(dumps === undefined ? [] : [TASK_RECORDS]),
           ],
           writeOnce: ['leases/*', 'sets/*/receipts/*', 'sets/*/runs/*.snapshot.json'],

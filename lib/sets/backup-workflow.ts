@@ -11,21 +11,21 @@ import {
 import { Construct } from 'constructs';
 import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
-import type { RunRequest, Run, Ticket } from '../../src/core/sets/run.ts';
+import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isEqual, executionId, isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
+import { createStateRefs, executionId, getJsonPath, isEqual, isTrue } from '../state-ref.ts';
 import {
-  type Failure,
+  buildCatchProps,
+  createChoice,
   createFailStates,
   createMapState,
-  buildCatchProps,
+  createTracedStateMachine,
+  type Failure,
+  KMS_RETRY,
   RDS_RETRY,
   VAULT_RETRY,
-  createTracedStateMachine,
-  KMS_RETRY,
-  createChoice,
 } from '../workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
@@ -96,7 +96,10 @@ function createStates(scope: Construct, steps: BackupSteps) {
   const { ticket, components, startCapture, pollCapture } = captureState;
   const { handle } = startCapture;
   return {
-    claim: steps.claimSlot.task('Claim the slot', { input: { run: asked, holder: executionId }, retries: [VAULT_RETRY] }),
+    claim: steps.claimSlot.task('Claim the slot', {
+      input: { run: asked, holder: executionId },
+      retries: [VAULT_RETRY],
+    }),
     isItOurs: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),
     preflight: steps.preflight.task('Look for room', {
       input: { run },
@@ -130,20 +133,31 @@ function createStates(scope: Construct, steps: BackupSteps) {
 
 function buildWavesMap(scope: Construct, capture: IChainable): MapState {
   // The list of all components is passed only once, because a copy in every ticket would fill the state.
-  const [runContext, waveContext] = [{ components: runState.claimSlot.run.components }, { components: waveState.components }];
-  const mapProps = { items: waveState.wave, as: 'ticket', and: waveContext, atOnce: CAPTURE_CONCURRENCY, body: capture } as const;
+  const runContext = { components: runState.claimSlot.run.components };
+  const waveContext = { components: waveState.components };
+  const mapProps = {
+    items: waveState.wave,
+    as: 'ticket',
+    and: waveContext,
+    atOnce: CAPTURE_CONCURRENCY,
+    body: capture,
+  } as const;
   const wave = createMapState(scope, 'Side by side', mapProps);
   const { waves } = runState.planWaves;
   return createMapState(scope, 'Wave after wave', { items: waves, as: 'wave', and: runContext, atOnce: 1, body: wave });
 }
 
 function buildFlow(scope: Construct, steps: BackupSteps): Chain {
-  const { claim, isItOurs, preflight, plan, seal, promote, done, tellWhy, failed, ...capture } = createStates(scope, steps);
+  const { claim, isItOurs, preflight, plan, seal, promote, done, tellWhy, failed, ...capture } = createStates(
+    scope,
+    steps,
+  );
   const { start, poll, hasItEnded, wait, finish } = capture;
 
   const captures = buildWavesMap(scope, start.next(poll.next(hasItEnded(finish, wait.next(poll)))));
   const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
-  for (const each of [preflight, plan, captures, seal, promote]) each.addCatch(tellWhy, buildCatchProps(runState.failure));
+  for (const each of [preflight, plan, captures, seal, promote])
+    each.addCatch(tellWhy, buildCatchProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
   tellWhy.addCatch(failed, buildCatchProps(runState.untold)).next(failed);

@@ -52,7 +52,9 @@ export class DumpTasks extends Construct {
     const image = this.#image();
     const nodes = Object.entries(props.fargate);
     this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#task(name, node, image, props)]));
-    this.places = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]));
+    this.places = Object.fromEntries(
+      [...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]),
+    );
   }
 
   /** Allows starting these dump tasks, and no others. */

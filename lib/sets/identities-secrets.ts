@@ -51,10 +51,14 @@ export class IdentitiesSecrets extends Construct {
 
   constructor(scope: Construct, id: string, storage: Storage, captures: CaptureSources) {
     super(scope, id);
-    const specs = Object.entries(captures).flatMap(([node, components]) => listSecretSpecs(storage.network, node, components));
+    const specs = Object.entries(captures).flatMap(([node, components]) =>
+      listSecretSpecs(storage.network, node, components),
+    );
     this.key = specs.length === 0 ? undefined : storage.identitiesKey;
     const retainedArns = storage.retained?.secrets ?? [];
-    this.arns = specs.map((each) => findRetainedSecretArn(retainedArns, each.secretName) ?? this.#secretOf(each).secretArn);
+    this.arns = specs.map(
+      (each) => findRetainedSecretArn(retainedArns, each.secretName) ?? this.#secretOf(each).secretArn,
+    );
   }
 
   /**

@@ -14,7 +14,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
-import { hasSnapshots, buildWatchedNodes } from '../alarms/watched-nodes.ts';
+import { buildWatchedNodes, hasSnapshots } from '../alarms/watched-nodes.ts';
 import { SecondVault } from '../copies/second-vault.ts';
 import type { SecondPlace } from '../copies/second-vault-location.ts';
 import { Storage } from '../storage.ts';

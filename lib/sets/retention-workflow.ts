@@ -4,7 +4,13 @@ import { Construct } from 'constructs';
 import type { NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { createStateRefs } from '../state-ref.ts';
-import { createMapState, buildCatchProps, VAULT_RETRY, createTracedStateMachine, KMS_RETRY } from '../workflow-parts.ts';
+import {
+  buildCatchProps,
+  createMapState,
+  createTracedStateMachine,
+  KMS_RETRY,
+  VAULT_RETRY,
+} from '../workflow-parts.ts';
 import type { RetentionSteps } from './retention-steps.ts';
 
 type ListNodesStep = RetentionSteps['listNodes']['step'];
@@ -32,13 +38,20 @@ export class RetentionWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: RetentionSteps) {
     super(scope, id);
-    this.stateMachine = createTracedStateMachine(this, { flow: buildFlow(this, steps), steps: steps.all, timeout: MAX_RUN_DURATION });
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
+      steps: steps.all,
+      timeout: MAX_RUN_DURATION,
+    });
   }
 }
 
 function buildFlow(scope: Construct, steps: RetentionSteps): Chain {
   const list = steps.listNodes.task('List the nodes', { input: {}, retries: [VAULT_RETRY] });
-  const retain = steps.retainNode.task('Retain', { input: { node: nodeState.node }, retries: [VAULT_RETRY, KMS_RETRY] });
+  const retain = steps.retainNode.task('Retain', {
+    input: { node: nodeState.node },
+    retries: [VAULT_RETRY, KMS_RETRY],
+  });
   // Catching hides no failure: an alarm counts this Lambda's errors.
   retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchProps(nodeState.failure));
   const mapProps = { items: runState.listNodes.nodes, as: 'node', atOnce: NODE_CONCURRENCY, body: retain } as const;

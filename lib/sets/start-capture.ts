@@ -3,14 +3,18 @@ import type { Construct } from 'constructs';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { ENVIRONMENT_LIMIT, computeCaptureEnvironmentBytes } from '../../src/core/snapshots/capture-environment.ts';
-import { type CaptureSources, type DumpPlacements, listCaptureSecretArns } from '../../src/core/snapshots/capture-sources.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/snapshots/capture-environment.ts';
+import {
+  type CaptureSources,
+  type DumpPlacements,
+  listCaptureSecretArns,
+} from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
-import { allowDescribingKeys, allowCreatingSnapshots, buildRdsArns } from './rds-permissions.ts';
+import { allowCreatingSnapshots, allowDescribingKeys, buildRdsArns } from './rds-permissions.ts';
 
 export interface StartCaptureProps {
   readonly captures: CaptureSources;
@@ -45,8 +49,11 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       grant: (role) => {
         storage.grant(role, {
           read: [
-            ...['leases/*', 'sets/*/receipts/*', 'sets/*/manifests/*'],
-            ...['sets/*/runs/*.snapshot.json', 'sets/*/runs/*.absent.json'],
+            'leases/*',
+            'sets/*/receipts/*',
+            'sets/*/manifests/*',
+            'sets/*/runs/*.snapshot.json',
+            'sets/*/runs/*.absent.json',
             // The step reads restore records, to refuse a run during a restore or from a source that was replaced.
             'restores/*.json',
           ],

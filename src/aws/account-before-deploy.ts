@@ -18,7 +18,9 @@ export const RoleUnknown = defineError('RoleUnknown', 'external');
 /** Implements `AccountNames` of `src/features/doctor/deploy/names.ts` with AWS calls. Creates its own clients. */
 export function openAccountNames(region?: string, connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {}) {
   const options = { requestHandler: createRequestHandler({}), ...(region !== undefined && { region }), ...connection };
-  const [iam, kms, secrets] = [new IAMClient(options), new KMSClient(options), new SecretsManagerClient(options)];
+  const iam = new IAMClient(options);
+  const kms = new KMSClient(options);
+  const secrets = new SecretsManagerClient(options);
   return {
     hasRole: async (RoleName: string): Promise<boolean> => {
       try {
@@ -57,7 +59,10 @@ interface VaultLocation {
 }
 
 /** Reads the bucket's default Object Lock mode and the lock mode of the vault's `format.json`. */
-export async function readBucketLocks({ network, region, ...vault }: VaultLocation, client = createS3Client({ region })) {
+export async function readBucketLocks(
+  { network, region, ...vault }: VaultLocation,
+  client = createS3Client({ region }),
+) {
   const bucket = createS3Bucket({ ...vault, client });
   const request = client.send(new GetObjectLockConfigurationCommand(bucket.at));
   const locks = await callS3IgnoringError(bucket, 'ObjectLockConfigurationNotFoundError', request);

@@ -1,6 +1,6 @@
 import { GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
-import { type S3Bucket, type S3VaultOptions, createS3Bucket } from './s3/bucket.ts';
-import { callS3, getHttpStatus, callS3IgnoringError } from './s3/errors.ts';
+import { createS3Bucket, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
+import { callS3, callS3IgnoringError, getHttpStatus } from './s3/errors.ts';
 
 /** The bucket settings that determine whether a deleted object can be recovered. */
 export interface BucketState {

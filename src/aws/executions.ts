@@ -10,6 +10,7 @@ import {
   StartExecutionCommand,
 } from '@aws-sdk/client-sfn';
 import {
+  buildStateMachineArn,
   type Deployment,
   type EnteredState,
   type Execution,
@@ -18,7 +19,6 @@ import {
   NotDeployed,
   StepFunctionsRefused,
   StepFunctionsUnavailable,
-  buildStateMachineArn,
 } from '../core/executions.ts';
 import { createRequestHandler } from './request-handler.ts';
 
@@ -85,7 +85,12 @@ async function listRunningExecutions(client: SFNClient, stateMachine: string): P
 }
 
 /** Starts at the newest event: a long run has thousands of events, and only the last few are new. */
-async function listEnteredStates(client: SFNClient, executionArn: string, after: number, limit: number): Promise<EnteredState[]> {
+async function listEnteredStates(
+  client: SFNClient,
+  executionArn: string,
+  after: number,
+  limit: number,
+): Promise<EnteredState[]> {
   const states: EnteredState[] = [];
   let nextToken: string | undefined;
   do {
@@ -161,9 +166,18 @@ async function ignoreMissingExecution<Output>(send: () => Promise<Output>): Prom
 
 /** Errors that a retry cannot fix. Matched by name, because Lambda bundles omit the SDK's error classes. */
 const PERMANENT_ERRORS = [
-  ...['AccessDeniedException', 'ExecutionNotRedrivable', 'InvalidArn', 'InvalidName'],
-  ...['InvalidExecutionInput', 'ExecutionDoesNotExist', 'StateMachineDeleting', 'ValidationException'],
-  ...['CredentialsProviderError', 'UnrecognizedClientException', 'InvalidSignatureException', 'ExpiredTokenException'],
+  'AccessDeniedException',
+  'ExecutionNotRedrivable',
+  'InvalidArn',
+  'InvalidName',
+  'InvalidExecutionInput',
+  'ExecutionDoesNotExist',
+  'StateMachineDeleting',
+  'ValidationException',
+  'CredentialsProviderError',
+  'UnrecognizedClientException',
+  'InvalidSignatureException',
+  'ExpiredTokenException',
 ];
 
 export async function callStepFunctions<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {

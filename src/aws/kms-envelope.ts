@@ -5,7 +5,7 @@ import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitHead } from '../io/chunks.ts';
-import { CHUNK_BYTES, decryptStream, type StreamKey, encryptStream } from '../io/sealed-stream.ts';
+import { CHUNK_BYTES, decryptStream, encryptStream, type StreamKey } from '../io/sealed-stream.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /** The format: `docs/formats/kms-envelope-v1.md`. */

@@ -1,4 +1,4 @@
-import { type LockPolicy, getLockDays } from '../core/object-lock.ts';
+import { getLockDays, type LockPolicy } from '../core/object-lock.ts';
 import type { Clock } from '../core/ports.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 

@@ -12,7 +12,7 @@ import { createStsClient } from './assumed-role.ts';
 import { createKeyInspector } from './key-states.ts';
 import { createKmsEncryption } from './kms-envelope.ts';
 import { createKmsSigner } from './kms-signer.ts';
-import { type DeliverySession, createDeliveryClient } from './members/delivery-session.ts';
+import { createDeliveryClient, type DeliverySession } from './members/delivery-session.ts';
 import { createS3Destination } from './members/s3-destination.ts';
 import { createObjectLockResolver } from './object-lock.ts';
 import { createRequestHandler } from './request-handler.ts';
@@ -45,7 +45,11 @@ export const openKmsEncryption = (key: string): Encryption =>
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>
   createKeyInspector({
-    requestHandler: createRequestHandler({ connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true }),
+    requestHandler: createRequestHandler({
+      connectionTimeout: 5_000,
+      requestTimeout: 20_000,
+      throwOnRequestTimeout: true,
+    }),
   });
 
 /** A member's bucket as registered, and the role with which to access it. */
@@ -67,7 +71,10 @@ export interface MemberAddress {
 }
 
 /** Creates its own S3 clients. Makes no request. */
-export function openS3Destination({ destination, network, member, ...options }: MemberAddress, clock: Clock): Destination {
+export function openS3Destination(
+  { destination, network, member, ...options }: MemberAddress,
+  clock: Clock,
+): Destination {
   const { bucket, region, account, kmsKey, endpoint } = destination;
   // Server-side copies work only within one server.
   const source = options.source?.endpoint === endpoint ? options.source : undefined;
@@ -75,7 +82,8 @@ export function openS3Destination({ destination, network, member, ...options }: 
   const prefix = getMemberPrefix(network, member);
   const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
   const createClient = (purpose: DeliverySession['purpose'], of = region): S3Client => {
-    if (roleArn === undefined) return createMemberS3Client({ region: of, ...(endpoint === undefined ? {} : { endpoint }) });
+    if (roleArn === undefined)
+      return createMemberS3Client({ region: of, ...(endpoint === undefined ? {} : { endpoint }) });
     const copied = purpose === 'read' ? undefined : source;
     return createDeliveryClient(
       createStsClient(options.source?.region),

@@ -1,7 +1,7 @@
 import { isNativeError } from 'node:util/types';
 import { NodeHttpHandler, type NodeHttpHandlerOptions } from '@smithy/node-http-handler';
-import { type Proxy, readProxySettings, stripUrlCredentials } from '../io/proxy.ts';
 import { setProcessProxy } from '../io/process-proxy.ts';
+import { type Proxy, readProxySettings, stripUrlCredentials } from '../io/proxy.ts';
 
 /** Sends all HTTP calls of this process through the proxy in its environment, if there is one. */
 export function configureProxyFromEnv(env: NodeJS.ProcessEnv): void {
@@ -24,13 +24,16 @@ class ProxyHttpHandler extends NodeHttpHandler {
   /** Adds the proxy's address to the message of any error from a proxied request. */
   override async handle(...[request, options]: HandleArgs): ReturnType<NodeHttpHandler['handle']> {
     const { protocol, hostname, port } = request;
-    const proxySuffix = this.#proxy.describeRoute(new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`));
+    const proxySuffix = this.#proxy.describeRoute(
+      new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`),
+    );
     try {
       const result = await super.handle(request, options);
       if (result.response.statusCode !== 407 || proxySuffix === '') return result;
       throw Object.assign(new Error('it asks for a login'), { code: 'ERR_PROXY_TUNNEL' });
     } catch (error) {
-      if (isNativeError(error) && proxySuffix !== '') error.message = `${stripUrlCredentials(error.message)},${proxySuffix}`;
+      if (isNativeError(error) && proxySuffix !== '')
+        error.message = `${stripUrlCredentials(error.message)},${proxySuffix}`;
       throw error;
     }
   }

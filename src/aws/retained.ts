@@ -8,10 +8,10 @@ import { defineError } from '../core/errors.ts';
 import { KEY_ARN } from '../core/partitions.ts';
 import { createStsClient } from './assumed-role.ts';
 import { hasBackupMachine } from './first-stack.ts';
-import { resolveKeyArn, findKeyProblem } from './key-states.ts';
+import { findKeyProblem, resolveKeyArn } from './key-states.ts';
 import { type BucketAddress, buildBucketOptions } from './open.ts';
 import { createRequestHandler } from './request-handler.ts';
-import { type S3Bucket, type S3VaultOptions, createS3Bucket } from './s3/bucket.ts';
+import { createS3Bucket, type S3Bucket, type S3VaultOptions } from './s3/bucket.ts';
 import { callS3IgnoringError } from './s3/errors.ts';
 import { callSecrets } from './secrets-errors.ts';
 
@@ -67,14 +67,20 @@ export const isDeployed = async ({ kms, sfn }: Pick<NodeClients, 'kms' | 'sfn'>,
   (await findKeyProblem(kms, getKeyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
 
 /** Like `findRetainedResources`, but creates the S3 client for the vault. */
-export const discoverRetainedResources = (clients: NodeClients, vault: BucketAddress, known: KnownKeys): Promise<RetainedResources> =>
-  findRetainedResources({ ...clients, bucket: buildBucketOptions(vault) }, known);
+export const discoverRetainedResources = (
+  clients: NodeClients,
+  vault: BucketAddress,
+  known: KnownKeys,
+): Promise<RetainedResources> => findRetainedResources({ ...clients, bucket: buildBucketOptions(vault) }, known);
 
 /**
  * Finds all resources of a vault whose stacks were deleted. Read-only. Rejects with `RetainedUnusable` if one of them
  * is being deleted, or with `VaultUnavailable`, `KmsUnavailable` or a Secrets Manager error.
  */
-export async function findRetainedResources(clients: RetainedClients, { network, signing, backups }: KnownKeys): Promise<RetainedResources> {
+export async function findRetainedResources(
+  clients: RetainedClients,
+  { network, signing, backups }: KnownKeys,
+): Promise<RetainedResources> {
   const bucket = await readBucketSettings(createS3Bucket(clients.bucket));
   if (bucket?.key === undefined) {
     throw new RetainedUnusable(
@@ -117,7 +123,11 @@ export async function findRetainedSecondVault(
 }
 
 /** Like `findRetainedSecondVault`, but creates its own clients. */
-export const discoverRetainedSecondVault = (region: string, bucket: BucketAddress, alias: string): Promise<RetainedSecondVault | undefined> =>
+export const discoverRetainedSecondVault = (
+  region: string,
+  bucket: BucketAddress,
+  alias: string,
+): Promise<RetainedSecondVault | undefined> =>
   findRetainedSecondVault({ kms: openNodeClients(region).kms, bucket: buildBucketOptions(bucket) }, alias);
 
 /** Returns the account of the current credentials, or undefined on any error: the next AWS call will report it. */

@@ -1,5 +1,5 @@
 import { ConfigMissing } from '../config/missing.ts';
-import { quoteShellPath, quoteShellArg } from '../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../core/shell-quote.ts';
 import { loadConfig } from '../features/shared/config.ts';
 import {
   type BaseContext,
@@ -12,7 +12,7 @@ import {
 } from '../features/shared/context.ts';
 import { resolveUserPath } from '../features/shared/paths.ts';
 import { readUserName } from '../io/system/user.ts';
-import { DEFAULT_CONFIG, type CliContext } from './command.ts';
+import { type CliContext, DEFAULT_CONFIG } from './command.ts';
 
 /** The context of a command that needs neither a config nor a vault. */
 export const createBaseContext = (cli: CliContext): BaseContext => ({

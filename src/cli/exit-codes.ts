@@ -59,4 +59,5 @@ export function getExitCode(error: unknown): ExitCode {
 /** Of several outcomes, the first of these that occurred is the exit code. */
 export const WORST_FIRST = [70, 1, 2, 5, 3, 4, 0] as const;
 
-export const pickWorstExitCode = (codes: readonly ExitCode[]): ExitCode => WORST_FIRST.find((code) => codes.includes(code)) ?? 0;
+export const pickWorstExitCode = (codes: readonly ExitCode[]): ExitCode =>
+  WORST_FIRST.find((code) => codes.includes(code)) ?? 0;

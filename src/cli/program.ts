@@ -1,12 +1,21 @@
 import { Command } from 'commander';
 import { withoutNewSpaceGrowth } from '../io/new-space.ts';
+import {
+  type CliContext,
+  type CommandResult,
+  DEFAULT_CONFIG,
+  type GlobalFlags,
+  type HandlerFactory,
+} from './command.ts';
 import { COMMANDS } from './commands.ts';
 import { exitCodeTable } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
-import { type HandlerFactory, DEFAULT_CONFIG, type GlobalFlags, type CommandResult, type CliContext } from './command.ts';
 
 /** Runs a verb with the parsed global flags. */
-export type Perform = (flags: GlobalFlags, subcommand: (context: CliContext) => Promise<CommandResult>) => Promise<void>;
+export type Perform = (
+  flags: GlobalFlags,
+  subcommand: (context: CliContext) => Promise<CommandResult>,
+) => Promise<void>;
 
 export interface ProgramOptions {
   readonly version: string;
@@ -42,7 +51,8 @@ export function createProgram({ version, streams, json }: ProgramOptions, perfor
 /** Adds a verb's arguments, options and action to its still empty command. */
 export async function defineCommand(command: Command, perform: Perform): Promise<void> {
   const subcommand = COMMANDS.find(({ name }) => name === command.name());
-  if (subcommand !== undefined) (await withoutNewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(perform));
+  if (subcommand !== undefined)
+    (await withoutNewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(perform));
 }
 
 /** Commander calls an action with the arguments one by one, then options and command. */

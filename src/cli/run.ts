@@ -1,10 +1,10 @@
 import { CommanderError } from 'commander';
 import type { Clock } from '../core/ports.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
-import { type TerminationSignal, type ExitCode, getExitCode, Interrupted } from './exit-codes.ts';
+import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
+import { type ExitCode, getExitCode, Interrupted, type TerminationSignal } from './exit-codes.ts';
 import { createProgram } from './program.ts';
-import { type Screen, type Streams, createScreen } from './render/screen.ts';
-import type { GlobalFlags, CommandResult, CliContext } from './command.ts';
+import { createScreen, type Screen, type Streams } from './render/screen.ts';
 
 /** The process, as the CLI uses it. */
 export interface CliDeps extends Streams {
@@ -59,7 +59,9 @@ async function dispatch(args: readonly string[], deps: CliDeps, signal: AbortSig
 
 /** Read before parsing, because usage errors also depend on these flags. */
 const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
-  ...{ config: '', json: args.includes('--json'), quiet: args.includes('--quiet') },
+  config: '',
+  json: args.includes('--json'),
+  quiet: args.includes('--quiet'),
 });
 
 /** `help backup` is `backup --help`. */
@@ -86,7 +88,11 @@ function translateError(error: unknown, signal: AbortSignal): unknown {
   );
 }
 
-function createCliContext({ cwd, env, clock, stdout, stderr }: CliDeps, flags: GlobalFlags, signal: AbortSignal): CliContext {
+function createCliContext(
+  { cwd, env, clock, stdout, stderr }: CliDeps,
+  flags: GlobalFlags,
+  signal: AbortSignal,
+): CliContext {
   const { note, warn, redraw, progress } = createScreen({ stdout, stderr }, flags);
   return { flags, cwd, env, clock, signal, note, warn, redraw, progress };
 }

@@ -14,6 +14,14 @@ export function describeBound(issue: Bound): string {
   const [limit, isMinimum] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];
   const units = UNITS[origin];
   if (isMinimum && units !== undefined && Number(limit) === 1) return 'should not be empty';
-  const comparison = exact ? 'exactly' : inclusive ? (isMinimum ? 'at least' : 'at most') : isMinimum ? 'more than' : 'less than';
+  const comparison = exact
+    ? 'exactly'
+    : inclusive
+      ? isMinimum
+        ? 'at least'
+        : 'at most'
+      : isMinimum
+        ? 'more than'
+        : 'less than';
   return `write ${comparison} ${limit}${units?.[Number(limit) === 1 ? 0 : 1] ?? ''}`;
 }

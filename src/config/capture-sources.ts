@@ -1,5 +1,5 @@
 import type { CaptureSource, CaptureSources } from '../core/snapshots/capture-sources.ts';
-import { listFetchedComponents, getSetLedger } from '../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../protocols/registry.ts';
 import type { ComponentConfig, PostgresConfig, SetNode } from './nodes.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -34,7 +34,10 @@ export function getFargateNodes({ nodes }: Config): Readonly<Record<string, Farg
 }
 
 function getNodeSources(node: SetNode): CaptureSources[string] {
-  const databases = Object.entries(node.components).map(([name, component]) => [name, toDatabaseSource(component, node)]);
+  const databases = Object.entries(node.components).map(([name, component]) => [
+    name,
+    toDatabaseSource(component, node),
+  ]);
   const fetched = listFetchedComponents(node);
   return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
 }

@@ -4,7 +4,7 @@ import type { Deployed } from '../core/cost/cost.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
 import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
 import { getDrilledNodes } from './drilled-nodes.ts';
-import { type NodeGroup, groupNodes } from './node-groups.ts';
+import { groupNodes, type NodeGroup } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
@@ -35,7 +35,10 @@ export function countDeployedResources(config: Config): Deployed {
   const members = (config.members ?? []).some((member) => 'account' in member);
   const drilled = getDrilledNodes(config).length;
   const stacks: readonly MonitoredStack[] = [
-    ...groups.map((group, index) => ({ nodes: getMonitoredNodes(group), has: getStackSingletons(index === 0, sources, config) })),
+    ...groups.map((group, index) => ({
+      nodes: getMonitoredNodes(group),
+      has: getStackSingletons(index === 0, sources, config),
+    })),
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : []),
@@ -46,7 +49,10 @@ export function countDeployedResources(config: Config): Deployed {
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
     alarms: sumCounts(alarms.flat()),
-    composites: paging.reduce((total, count) => total + (count === 0 ? 0 : Math.ceil(count / MAX_ALARMS_PER_RULE) + 1), 0),
+    composites: paging.reduce(
+      (total, count) => total + (count === 0 ? 0 : Math.ceil(count / MAX_ALARMS_PER_RULE) + 1),
+      0,
+    ),
     metrics:
       countMetrics('network') +
       countMetrics('node') * nodes.length +
@@ -81,7 +87,11 @@ const CHAIN: MonitoredStack = {
   has: new Set(PER_WORKFLOW),
 };
 
-function getStackSingletons(first: boolean, sources: readonly CaptureSource[], { aws, secondVault }: Config): MonitoredStack['has'] {
+function getStackSingletons(
+  first: boolean,
+  sources: readonly CaptureSource[],
+  { aws, secondVault }: Config,
+): MonitoredStack['has'] {
   const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
   if (!first) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'WATCHDOG_SILENT'] as const) has.add(each);

@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
-import { toCron, NotACron } from '../core/cron.ts';
+import { NotACron, toCron } from '../core/cron.ts';
 import { Sha256 } from '../core/names.ts';
 import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
-import { type SourceMap, parseWithSourceMap } from './source-map.ts';
-import { type Problem, createProblem } from './problems.ts';
+import { createProblem, type Problem } from './problems.ts';
 import type { Config } from './schema.ts';
+import { parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** Placeholders for settings that only the CLI reads. A stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
@@ -41,7 +41,11 @@ const findScheduleProblems = ({ nodes }: Config, sourceMap: SourceMap): Problem[
   });
 
 const PLACEHOLDER_KEY = 'a key that `cdk deploy` makes';
-const PLACEHOLDERS = { vault: { s3: { bucket: 'to-come' } }, signing: { kms: PLACEHOLDER_KEY }, encryption: { kms: PLACEHOLDER_KEY } };
+const PLACEHOLDERS = {
+  vault: { s3: { bucket: 'to-come' } },
+  signing: { kms: PLACEHOLDER_KEY },
+  encryption: { kms: PLACEHOLDER_KEY },
+};
 
 /** Whether a config names no vault, because a deployment makes it. */
 export function isVaultPendingDeployment(file: string, text: string): boolean {

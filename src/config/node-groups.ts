@@ -1,7 +1,7 @@
-import { ENVIRONMENT_LIMIT, computeCaptureEnvironmentBytes } from '../core/snapshots/capture-environment.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../core/snapshots/capture-environment.ts';
 import type { CaptureSources } from '../core/snapshots/capture-sources.ts';
 import { type BackupNode, getBackupNodes } from './backup-nodes.ts';
-import { getCaptureSources, type FargateNode, getFargateNodes } from './capture-sources.ts';
+import { type FargateNode, getCaptureSources, getFargateNodes } from './capture-sources.ts';
 import type { SetNode, VpcPlacement } from './nodes.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';

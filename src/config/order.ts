@@ -1,15 +1,15 @@
 import { LedgerholdError } from '../core/errors.ts';
 import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
-import { type OneMoment, type CaptureComponent, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
+import { type CaptureComponent, type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { listFetchedComponents, getLedger, getProtocol, getSetLedger } from '../protocols/registry.ts';
+import { getLedger, getProtocol, getSetLedger, listFetchedComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getPayloadNodes } from './payloads.ts';
-import type { SourceMap } from './source-map.ts';
-import { type Path, type Problem, createProblem } from './problems.ts';
+import { createProblem, type Path, type Problem } from './problems.ts';
 import type { Config } from './schema.ts';
-import { getQuiesceSupport, findQuiesceProblems, findTopologyProblems } from './topology.ts';
+import type { SourceMap } from './source-map.ts';
+import { findQuiesceProblems, findTopologyProblems, getQuiesceSupport } from './topology.ts';
 
 export interface ConfiguredComponent extends CaptureComponent {
   readonly path: Path;
@@ -35,7 +35,10 @@ export function getComponents(
     role,
     ...(reads !== undefined && { reads }),
     path: [...path, 'components', component],
-    source: source.postgres === undefined ? toInstanceIdentity(source) : (resolved?.(component) ?? toUnresolvedIdentity(source.postgres)),
+    source:
+      source.postgres === undefined
+        ? toInstanceIdentity(source)
+        : (resolved?.(component) ?? toUnresolvedIdentity(source.postgres)),
   }));
   const fetched = listFetchedComponents(node);
   return [
@@ -67,7 +70,9 @@ export function findOrderProblems({ nodes }: Config, sourceMap: SourceMap): Prob
       ...(taken.includes(node.name)
         ? [createProblem([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', sourceMap)]
         : []),
-      ...(isSetNode(node) ? [...findNodeProblems(node, path, sourceMap), ...findVolumeProblems(node, path, sourceMap)] : []),
+      ...(isSetNode(node)
+        ? [...findNodeProblems(node, path, sourceMap), ...findVolumeProblems(node, path, sourceMap)]
+        : []),
     ];
   });
 }
@@ -88,18 +93,25 @@ function findVolumeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Pr
 }
 
 function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
-  const [components, protocol] = [getComponents(node, path), getProtocol(node.protocol)];
+  const components = getComponents(node, path);
+  const protocol = getProtocol(node.protocol);
   const conflict = findFirstConflict(components, protocol, getQuiesceSupport(node));
   const missing = Object.entries(protocol.roles)
     .filter(([role, { required }]) => required && !components.some((component) => component.role === role))
-    .map(([role, { holds }]) => createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap));
+    .map(([role, { holds }]) =>
+      createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap),
+    );
   const wrong = [...findTopologyProblems(components, protocol), ...findQuiesceProblems(node, path)].map((each) =>
     createProblem(each.path, each.message, sourceMap),
   );
   return [
     ...(conflict === undefined
       ? []
-      : [createProblem(conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, sourceMap, { atKey: true })]),
+      : [
+          createProblem(conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, sourceMap, {
+            atKey: true,
+          }),
+        ]),
     ...missing,
     ...wrong,
   ];

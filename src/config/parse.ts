@@ -2,9 +2,9 @@ import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
 import { describeBound } from './bounds.ts';
 import { findOrderProblems } from './order.ts';
-import { type SourceMap, parseWithSourceMap } from './source-map.ts';
 import { MISSING, type Problem, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
+import { parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** The config is invalid. Has every problem, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {

@@ -227,7 +227,8 @@ const MAX_ROLE_NAME_LENGTH = 64;
 
 /** All of `ledgerhold.yaml`. */
 export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, { addIssue }) => {
-  const maxLength = aws?.regionInNames === true ? MAX_ROLE_NAME_LENGTH - getSecondVaultRoleName('', aws.region).length : Infinity;
+  const maxLength =
+    aws?.regionInNames === true ? MAX_ROLE_NAME_LENGTH - getSecondVaultRoleName('', aws.region).length : Infinity;
   if (network.length > maxLength) {
     const message = `with \`aws.regionInNames\` the name of the network may have ${maxLength} characters, because names of roles have the Region`;
     addIssue({ code: 'custom', path: ['network'], message });

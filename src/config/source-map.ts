@@ -64,14 +64,18 @@ function findDanglingAliases(document: Document): { message: string; pos: readon
   visit(document, {
     Alias: (_key, alias) => {
       if (alias.resolve(document) !== undefined) return;
-      dangling.push({ message: `there is no anchor &${alias.source} before this alias`, pos: [getStartOffset(alias) ?? 0] });
+      dangling.push({
+        message: `there is no anchor &${alias.source} before this alias`,
+        pos: [getStartOffset(alias) ?? 0],
+      });
     },
   });
   return dangling;
 }
 
 /** Removes the position and source excerpt that the YAML parser appends to its messages. */
-const stripErrorPosition = (message: string): string => message.split('\n')[0]?.replace(/ at line \d+, column \d+:?$/, '') ?? '';
+const stripErrorPosition = (message: string): string =>
+  message.split('\n')[0]?.replace(/ at line \d+, column \d+:?$/, '') ?? '';
 
 const isRecord = (value: unknown): value is Record<string | number, unknown> =>
   typeof value === 'object' && value !== null;

@@ -12,7 +12,10 @@ interface TopologyProblem {
 }
 
 /** What is wrong with how the components of a node depend on each other. */
-export const findTopologyProblems = (components: readonly ConfiguredComponent[], protocol: Protocol): TopologyProblem[] => [
+export const findTopologyProblems = (
+  components: readonly ConfiguredComponent[],
+  protocol: Protocol,
+): TopologyProblem[] => [
   ...components.flatMap((each) => {
     const message = checkReadsSource(each, components, protocol);
     return message === undefined ? [] : [{ path: [...each.path, 'reads'], message }];

@@ -51,7 +51,11 @@ const Catchers = z.tuple([
   z.strictObject({ ErrorEquals: z.tuple([z.literal('States.ALL')]), Next: z.string(), ResultPath: Path }),
 ]);
 
-const transitionFields = { Comment: z.string().optional(), Next: z.string().optional(), End: z.literal(true).optional() };
+const transitionFields = {
+  Comment: z.string().optional(),
+  Next: z.string().optional(),
+  End: z.literal(true).optional(),
+};
 
 const Task = z.strictObject({
   Type: z.literal('Task'),
@@ -139,7 +143,9 @@ export const DefinitionRefused = defineError('DefinitionRefused', 'refused');
 /** Returns the definition if both runtimes agree on it. Throws `DefinitionRefused` listing every problem. */
 export function parseAllowedMachine(definition: unknown): AllowedMachine {
   const result = AllowedMachine.safeParse(definition);
-  const reasons = result.success ? findTransitionErrors(result.data.States, result.data.StartAt) : [z.prettifyError(result.error)];
+  const reasons = result.success
+    ? findTransitionErrors(result.data.States, result.data.StartAt)
+    : [z.prettifyError(result.error)];
   if (result.success && reasons.length === 0) return result.data;
   throw new DefinitionRefused(
     `this workflow would run differently on AWS and on this machine:\n${reasons.join('\n')}`,
@@ -158,7 +164,8 @@ function findTransitionErrors(states: States, startAt: string): string[] {
     const needsTransition = state.Type === 'Task' || state.Type === 'Map' || state.Type === 'Wait';
     if (needsTransition && (state.Next === undefined) !== (state.End === true))
       reasons.push(`${name}: needs either Next or End`);
-    if (state.Type === 'Map') reasons.push(...findTransitionErrors(state.ItemProcessor.States, state.ItemProcessor.StartAt));
+    if (state.Type === 'Map')
+      reasons.push(...findTransitionErrors(state.ItemProcessor.States, state.ItemProcessor.StartAt));
   }
   return reasons;
 }

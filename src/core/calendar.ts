@@ -31,7 +31,9 @@ export function createCalendar(timeZone: string): Calendar {
   });
   const getDayNumber = (instant: Date): DayNumber => {
     const parts = new Map(date.formatToParts(instant).map(({ type, value }) => [type, Number(value)]));
-    const [year, month, day] = [parts.get('year') ?? 0, parts.get('month') ?? 0, parts.get('day') ?? 0];
+    const year = parts.get('year') ?? 0;
+    const month = parts.get('month') ?? 0;
+    const day = parts.get('day') ?? 0;
     return (Date.UTC(year, month - 1, day) - MONDAY) / DAY_MS;
   };
   // Created lazily, because constructing an `Intl.DateTimeFormat` is slow.
@@ -54,7 +56,8 @@ export function createCalendar(timeZone: string): Calendar {
 /** Finds the day's first second by binary search. No time zone is more than 26 hours away from UTC. */
 function findDayStart(day: DayNumber, getDayNumber: (instant: Date) => DayNumber): Date {
   const utc = MONDAY + day * DAY_MS;
-  let [before, from] = [utc - 26 * 3_600_000, utc + 26 * 3_600_000];
+  let before = utc - 26 * 3_600_000;
+  let from = utc + 26 * 3_600_000;
   while (from - before > 1000) {
     const middle = Math.floor((before + from) / 2000) * 1000;
     if (getDayNumber(new Date(middle)) >= day) from = middle;
@@ -65,7 +68,9 @@ function findDayStart(day: DayNumber, getDayNumber: (instant: Date) => DayNumber
 
 /** Returns all instants with this local time. Assumes at most one change of the UTC offset in two days. */
 function resolveWallClockTime(wallClockTime: number, getUtcOffset: ReturnType<typeof createUtcOffsetLookup>): Date[] {
-  const around = new Set([wallClockTime - DAY_MS, wallClockTime + DAY_MS].map((at) => wallClockTime - getUtcOffset(at)));
+  const around = new Set(
+    [wallClockTime - DAY_MS, wallClockTime + DAY_MS].map((at) => wallClockTime - getUtcOffset(at)),
+  );
   const found = [...around].filter((at) => at + getUtcOffset(at) === wallClockTime);
   return found.toSorted((a, b) => a - b).map((at) => new Date(at));
 }

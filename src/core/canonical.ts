@@ -33,7 +33,8 @@ function isCanonicallyOrdered(json: unknown): boolean {
   if (Array.isArray(json)) return json.every(isCanonicallyOrdered);
   let before: string | undefined;
   for (const [name, value] of Object.entries(json)) {
-    if ((before !== undefined && name <= before) || !isCanonicallyOrdered(name) || !isCanonicallyOrdered(value)) return false;
+    if ((before !== undefined && name <= before) || !isCanonicallyOrdered(name) || !isCanonicallyOrdered(value))
+      return false;
     before = name;
   }
   return true;

@@ -28,7 +28,8 @@ export function toCron(everySeconds: number): Cron {
   const hours = [...new Set(times.map((time) => Math.floor(time / 3600)))];
   const minutes = [...new Set(times.map((time) => (time % 3600) / 60))];
   // Cron combines every hour with every minute, and has no seconds.
-  if (hours.length * minutes.length !== times.length || !minutes.every(Number.isInteger)) throw createNotACronError(everySeconds);
+  if (hours.length * minutes.length !== times.length || !minutes.every(Number.isInteger))
+    throw createNotACronError(everySeconds);
   return { minute: minutes.join(','), hour: hours.length === 24 ? '*' : hours.join(','), day: '*', weekDay: '?' };
 }
 

@@ -12,7 +12,13 @@ import type { SnapshotKind } from './snapshots/snapshots.ts';
  * A network's stacks: one for each group of nodes (the first has the vault), one for each chain, the second vault, the
  * delivery, the drills, and the members' API.
  */
-type StackKind = 'Second' | 'Delivery' | 'Drills' | 'MemberApi' | { readonly group: number } | { readonly chain: string };
+type StackKind =
+  | 'Second'
+  | 'Delivery'
+  | 'Drills'
+  | 'MemberApi'
+  | { readonly group: number }
+  | { readonly chain: string };
 
 /** At most 82 of CloudFormation's 128 characters. Names are case-sensitive and have no `_`. */
 export function getStackName(network: string, of: StackKind): string {
@@ -27,7 +33,8 @@ export const getSecondStackName = (network: string, region?: string): string =>
 /** The part of a name for a group of nodes. The first group has none, because most networks have only one. */
 export const getGroupNamePart = (group: number): readonly string[] => (group === 1 ? [] : [`Group${group}`]);
 
-const buildResourceName = (network: string, ...parts: readonly string[]): string => [`ledgerhold-${network}`, ...parts].join('_');
+const buildResourceName = (network: string, ...parts: readonly string[]): string =>
+  [`ledgerhold-${network}`, ...parts].join('_');
 
 /**
  * Builds the name of a role or dashboard, which are global to an account. If a network is deployed in an additional
@@ -37,7 +44,8 @@ const buildRegionalName = (network: string, region: string | undefined, ...parts
   buildResourceName(network, ...(region === undefined ? [] : [region]), ...parts);
 
 /** The state machine that backs up a group of a network's nodes. At most 80 characters, as Step Functions allows. */
-export const getBackupMachineName = (network: string, group = 1): string => buildResourceName(network, ...getGroupNamePart(group), 'Backup');
+export const getBackupMachineName = (network: string, group = 1): string =>
+  buildResourceName(network, ...getGroupNamePart(group), 'Backup');
 
 /** The state machine that exports one chain of a network. At most 76 characters. */
 export const getChainMachineName = (network: string, node: string): string => buildResourceName(network, node);
@@ -59,10 +67,12 @@ export const getDrillMachineName = (network: string): string => buildResourceNam
 export const buildMemberExecutionName = (member: string, now: Date, nth = 1): string =>
   `${member}_${now.toISOString().slice(0, 16).replaceAll(/\W/g, '')}${nth === 1 ? '' : `_${nth}`}`;
 
-export const parseExecutionMember = (executionArn: string): string => executionArn.replace(/^.*:/, '').replace(/_\w*$/, '');
+export const parseExecutionMember = (executionArn: string): string =>
+  executionArn.replace(/^.*:/, '').replace(/_\w*$/, '');
 
 /** `parts`: the resource and the alarm. At most 255 characters, as CloudWatch allows. */
-export const getAlarmName = (network: string, ...parts: readonly string[]): string => buildResourceName(network, ...parts);
+export const getAlarmName = (network: string, ...parts: readonly string[]): string =>
+  buildResourceName(network, ...parts);
 
 export const getDashboardName = (network: string, region?: string): string => buildRegionalName(network, region);
 
@@ -82,7 +92,8 @@ export const getSnapshotKeeperRoleName = (network: string, region?: string): str
   buildRegionalName(network, region, 'RdsKeeper');
 
 /** The only role that adds files to members' buckets. Members' policies name it. At most 60 characters. */
-export const getDeliveryRoleName = (network: string, region?: string): string => buildRegionalName(network, region, 'Delivery');
+export const getDeliveryRoleName = (network: string, region?: string): string =>
+  buildRegionalName(network, region, 'Delivery');
 
 /** Alias of the second vault's key. The key's id is known only in its own account and Region. */
 export const getSecondVaultKeyAlias = (network: string, region?: string): string =>
@@ -124,7 +135,9 @@ const MIN_DIGEST_DIGITS = 8;
 /** The prefix of all snapshots of a node's clusters. It has only the network if both names are too long. */
 export function getClusterSnapshotPrefix(network: string, node: string): string {
   const nodePrefix = getSnapshotPrefix(network, node);
-  return nodePrefix.length + MIN_DIGEST_DIGITS <= MAX_CLUSTER_SNAPSHOT_NAME_LENGTH ? nodePrefix : getSnapshotPrefix(network);
+  return nodePrefix.length + MIN_DIGEST_DIGITS <= MAX_CLUSTER_SNAPSHOT_NAME_LENGTH
+    ? nodePrefix
+    : getSnapshotPrefix(network);
 }
 
 /** The name of a snapshot in RDS: its id. If that is too long for a cluster, a digest of the id follows the prefix. */
@@ -145,4 +158,5 @@ export const buildSnapshotCopyId = (network: string, reference: string): string 
   `second-${network}-${reference.slice(0, COPY_DIGITS)}`;
 
 /** Matches the names of all copies of one network, as an IAM pattern: `?` is one character. */
-export const getSnapshotCopyPattern = (network: string): string => buildSnapshotCopyId(network, '?'.repeat(COPY_DIGITS));
+export const getSnapshotCopyPattern = (network: string): string =>
+  buildSnapshotCopyId(network, '?'.repeat(COPY_DIGITS));

@@ -21,7 +21,9 @@ function computeEditDistance(a: string, b: string): number {
   for (const [i, letter] of [...a].entries()) {
     const next = [i + 1];
     for (const [j, other] of [...b].entries()) {
-      const [above = 0, left = 0, diagonal = 0] = [row[j + 1], next[j], row[j]];
+      const above = row[j + 1] ?? 0;
+      const left = next[j] ?? 0;
+      const diagonal = row[j] ?? 0;
       next.push(Math.min(above + 1, left + 1, diagonal + (letter === other ? 0 : 1)));
     }
     row = next;

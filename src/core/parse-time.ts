@@ -21,7 +21,8 @@ export function parseUserTime(text: string, timeZone: string): ParsedTime {
   }
   const seconds = Number(hour ?? 0) * 3600 + Number(minute) * 60 + Number(second);
   const milliseconds = Number(fraction.padEnd(3, '0'));
-  if (zone !== undefined) return { instant: new Date(midnight + (seconds - parseUtcOffset(zone)) * 1000 + milliseconds) };
+  if (zone !== undefined)
+    return { instant: new Date(midnight + (seconds - parseUtcOffset(zone)) * 1000 + milliseconds) };
   const dayNumber = createCalendar('UTC').getDayNumber(new Date(midnight));
   const { getDayStart: startOf, findInstants: instantsAt } = createCalendar(timeZone);
   if (hour === undefined) return { instant: startOf(dayNumber) };
@@ -38,7 +39,8 @@ export function parseUserTime(text: string, timeZone: string): ParsedTime {
 /** Formats the UTC offset, such as `+05:30`, given an instant and its local time in milliseconds as if it were UTC. */
 function formatUtcOffset(wallClockTime: number, instant: Date): string {
   const minutes = Math.round((wallClockTime - instant.getTime()) / 60_000);
-  const [hours, rest] = [Math.trunc(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
+  const hours = Math.trunc(Math.abs(minutes) / 60);
+  const rest = Math.abs(minutes) % 60;
   return `${minutes < 0 ? '-' : '+'}${String(hours).padStart(2, '0')}:${String(rest).padStart(2, '0')}`;
 }
 

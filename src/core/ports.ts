@@ -1,4 +1,4 @@
-import type { GaugeName, GaugeDimensions } from './alarms/gauges.ts';
+import type { GaugeDimensions, GaugeName } from './alarms/gauges.ts';
 import type { ComponentName, Fence, NetworkName, NodeName, Sha256, Slot } from './names.ts';
 import type { FactQuery, Facts } from './sets/facts.ts';
 import type { Reading } from './sets/positions.ts';

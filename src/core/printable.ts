@@ -11,7 +11,10 @@ const MAX_LINE_LENGTH = 2000;
 
 /** Escapes invisible characters, so that the result is one line. In JSON it is still the same text. */
 export const escapeInvisible = (line: string): string =>
-  line.replace(INVISIBLE_CHARACTERS, (character) => SHORT_ESCAPES[character] ?? character.split('').map(toUnicodeEscape).join(''));
+  line.replace(
+    INVISIBLE_CHARACTERS,
+    (character) => SHORT_ESCAPES[character] ?? character.split('').map(toUnicodeEscape).join(''),
+  );
 
 const toUnicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 

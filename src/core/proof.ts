@@ -52,15 +52,23 @@ export function verifyCaptureOrder(
     const pair = receipts.get(component);
     if (pair?.start === undefined)
       return [createViolation('RECEIPT_MISSING', component, `${component} has no start receipt`)];
-    if (pair.end === undefined) return [createViolation('RECEIPT_MISSING', component, `${component} has no end receipt`)];
+    if (pair.end === undefined)
+      return [createViolation('RECEIPT_MISSING', component, `${component} has no end receipt`)];
     return [
       ...verifyReceiptPair(run, component, pair.start, pair.end),
-      ...before.flatMap((predecessor) => verifyPredecessorReference(component, pair.start, predecessor, receipts.get(predecessor))),
+      ...before.flatMap((predecessor) =>
+        verifyPredecessorReference(component, pair.start, predecessor, receipts.get(predecessor)),
+      ),
     ];
   });
 }
 
-function verifyReceiptPair(run: RunIdentity, component: string, start: HashedReceipt<StartReceipt>, end: HashedReceipt<EndReceipt>): Finding[] {
+function verifyReceiptPair(
+  run: RunIdentity,
+  component: string,
+  start: HashedReceipt<StartReceipt>,
+  end: HashedReceipt<EndReceipt>,
+): Finding[] {
   const found: Finding[] = [];
   for (const [half, { value }] of [
     ['start', start],
@@ -73,7 +81,9 @@ function verifyReceiptPair(run: RunIdentity, component: string, start: HashedRec
     }
   }
   if (end.value.start !== start.sha256) {
-    found.push(createViolation('RECEIPT_UNLINKED', component, `the end receipt of ${component} cites another start receipt`));
+    found.push(
+      createViolation('RECEIPT_UNLINKED', component, `the end receipt of ${component} cites another start receipt`),
+    );
   }
   return found;
 }

@@ -40,7 +40,8 @@ export function createSchedule(everySeconds: number, timeZone: string): Schedule
 
 /** `count` times from `start`, `step` apart, in milliseconds. At `end` they start again. */
 function computeSpanSlots(day: number, span: number, everySeconds: number, days: Calendar) {
-  const [start, end] = [days.getDayStart(day).getTime(), days.getDayStart(day + span).getTime()];
+  const start = days.getDayStart(day).getTime();
+  const end = days.getDayStart(day + span).getTime();
   const step = everySeconds * 1000;
   return { start, end, step, count: countSlots(end - start, step) };
 }

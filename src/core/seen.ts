@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from './names.ts';
-import { type Finding, createViolation } from './proof.ts';
+import { createViolation, type Finding } from './proof.ts';
 
 /** One manifest: its number and digest. */
 export const Seal = z.strictObject({ seq: Seq, sha256: Sha256 });
@@ -41,8 +41,10 @@ export const Seen = z.strictObject({
 export type Seen = z.infer<typeof Seen>;
 
 const getLatestSeal = ({ seals }: Pick<ManifestLog, 'seals'>): Seal | undefined => seals.at(-1);
-const findMatchingLog = <T extends Pick<ManifestLog, 'kind' | 'node'>>(logs: readonly T[], one: Pick<ManifestLog, 'kind' | 'node'>) =>
-  logs.find((each) => getLogName(each) === getLogName(one));
+const findMatchingLog = <T extends Pick<ManifestLog, 'kind' | 'node'>>(
+  logs: readonly T[],
+  one: Pick<ManifestLog, 'kind' | 'node'>,
+) => logs.find((each) => getLogName(each) === getLogName(one));
 
 /** Converts the vault's manifest logs into the record that the next verification compares with. */
 export const buildSeenRecord = (network: NetworkName, ours: readonly ManifestLog[], at: Instant): Seen =>
@@ -65,7 +67,11 @@ export function mergeSeenRecords(seen: Seen | undefined, now: Seen): Seen {
 }
 
 /** Verifies that the vault still has, unchanged, every manifest that the previous verification saw. */
-export function verifyNoRollbackOrFork(seen: Seen, network: string | undefined, ours: readonly ManifestLog[]): Finding[] {
+export function verifyNoRollbackOrFork(
+  seen: Seen,
+  network: string | undefined,
+  ours: readonly ManifestLog[],
+): Finding[] {
   const other = verifyNoFork(seen, network, ours);
   if (other.some(({ code }) => code === 'NETWORK_CHANGED')) return other;
   return [...other, ...seen.chains.flatMap((before) => findRollback(before, findMatchingLog(ours, before)))];
@@ -83,7 +89,8 @@ export function verifyNoFork(seen: Seen, network: string | undefined, ours: read
 }
 
 function findRollback(before: Seen['chains'][number], local: ManifestLog | undefined): Finding[] {
-  const [last, now] = [getLatestSeal(before), local && getLatestSeal(local)];
+  const last = getLatestSeal(before);
+  const now = local && getLatestSeal(local);
   if (last === undefined || (now?.seq ?? 0) >= last.seq) return [];
   const ends = now === undefined ? 'it has none' : `it ends with ${now.seq}`;
   const text = `${before.node} ended with manifest ${last.seq} (${last.sha256}) at ${before.seenAt}, but now ${ends}`;
@@ -94,7 +101,11 @@ function findRollback(before: Seen['chains'][number], local: ManifestLog | undef
  * Compares the histories at `where` with ours. Two different manifests with the same number are a fork. If one copy is
  * only behind, that is a note. Sets are not compared, because members do not have them.
  */
-export function compareManifestLogs(where: string, theirs: readonly ManifestLog[], ours: readonly ManifestLog[]): Finding[] {
+export function compareManifestLogs(
+  where: string,
+  theirs: readonly ManifestLog[],
+  ours: readonly ManifestLog[],
+): Finding[] {
   const isChainLog = ({ kind }: ManifestLog): boolean => kind === 'chain';
   const missing = ours.filter((local) => isChainLog(local) && findMatchingLog(theirs, local) === undefined);
   return [
@@ -105,7 +116,8 @@ export function compareManifestLogs(where: string, theirs: readonly ManifestLog[
 
 function compareManifestLog(where: string, their: ManifestLog, local: ManifestLog | undefined): Finding[] {
   const fork = findFork(their, local, `at ${where}`);
-  const [here, there] = [(local && getLatestSeal(local)?.seq) ?? 0, getLatestSeal(their)?.seq];
+  const here = (local && getLatestSeal(local)?.seq) ?? 0;
+  const there = getLatestSeal(their)?.seq;
   const first = their.seals[0]?.seq;
   if (fork.length > 0 || first === undefined || there === undefined) return fork;
   if (local === undefined || here >= first) return reportLag(their.node, here, where, there);

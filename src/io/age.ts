@@ -3,7 +3,7 @@ import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } fro
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitHead } from './chunks.ts';
-import { decryptStream, type StreamKey, encryptStream } from './sealed-stream.ts';
+import { decryptStream, encryptStream, type StreamKey } from './sealed-stream.ts';
 
 /**
  * The age format, version 1 (age-encryption.org/v1, C2SP). The library `age-encryption` makes keys and headers.

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { type Compression, detectCompression, decompressStream, MAGIC_BYTES } from './compression/decompress.ts';
+import { type Compression, decompressStream, detectCompression, MAGIC_BYTES } from './compression/decompress.ts';
 import { FileReadFailed, FileUnreadable } from './file-errors.ts';
 
 /** Reads a file and decompresses it if needed, in constant memory. */
@@ -28,7 +28,9 @@ export async function openDecompressed(file: string): Promise<DecompressedFile> 
     const { bytesRead } = await handle.read(head, 0, MAGIC_BYTES, 0);
     const compression = detectCompression(head.subarray(0, bytesRead));
     const bytes = (onRead: OnRead) =>
-      compression === 'none' ? readPlainChunks(file, onRead) : decompressStream(readStoredBytes(file, onRead), compression);
+      compression === 'none'
+        ? readPlainChunks(file, onRead)
+        : decompressStream(readStoredBytes(file, onRead), compression);
     return { compression, size, bytes };
   } catch (error) {
     throw new FileUnreadable(file, { cause: error });

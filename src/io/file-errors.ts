@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 
 export const FileUnreadable = defineError('FileUnreadable', 'usage', (file: string, options?: ErrorOptions) => [
   `${file} cannot be opened: ${describeCause(options?.cause)}`,

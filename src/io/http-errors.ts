@@ -1,5 +1,5 @@
-import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 
 /** In all errors, `where` is an origin and a path, because a query may have a secret. */
 export const OriginNotAllowed = defineError('OriginNotAllowed', 'usage', (why: string) => [
@@ -28,10 +28,14 @@ export const HostUnreachable = defineError(
 );
 
 /** The second argument names the proxy, as `Proxy.saidOf` formats it. */
-export const ProxyRefused = defineError('ProxyRefused', 'external', (where: string, viaProxy: string, answer: string) => [
-  `${where} was not reached${viaProxy}, which answers ${answer}`,
-  'Allow this host in the proxy, or add it to NO_PROXY if it can be reached directly.',
-]);
+export const ProxyRefused = defineError(
+  'ProxyRefused',
+  'external',
+  (where: string, viaProxy: string, answer: string) => [
+    `${where} was not reached${viaProxy}, which answers ${answer}`,
+    'Allow this host in the proxy, or add it to NO_PROXY if it can be reached directly.',
+  ],
+);
 
 export const RequestTimedOut = defineError(
   'RequestTimedOut',

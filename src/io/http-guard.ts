@@ -70,7 +70,11 @@ export function createGuardedLookup(allowsPrivate: boolean, resolve: Resolve): L
   };
 }
 
-async function resolveAllowedAddresses(host: string, allowsPrivate: boolean, resolve: Resolve): Promise<[Address, ...Address[]]> {
+async function resolveAllowedAddresses(
+  host: string,
+  allowsPrivate: boolean,
+  resolve: Resolve,
+): Promise<[Address, ...Address[]]> {
   const [first, ...others] = isLocalhost(host) ? LOOPBACK : await resolve(host);
   if (first === undefined) throw Object.assign(new Error(`${host} has no address`), { code: 'ENOTFOUND' });
   for (const { address } of [first, ...others]) assertAddressAllowed(host, address, allowsPrivate);

@@ -10,9 +10,15 @@ import {
   RequestTimedOut,
   TlsFailed,
 } from './http-errors.ts';
-import { createGuardedLookup, parseAllowedUrl, type OutboundAllowlist, type Resolve, resolveWithSystemDns } from './http-guard.ts';
-import type { Proxy } from './proxy.ts';
+import {
+  createGuardedLookup,
+  type OutboundAllowlist,
+  parseAllowedUrl,
+  type Resolve,
+  resolveWithSystemDns,
+} from './http-guard.ts';
 import { getProcessProxy } from './process-proxy.ts';
+import type { Proxy } from './proxy.ts';
 
 export interface HttpSettings {
   /** Limit until the connection is ready, including TLS. Default: 5,000. */
@@ -86,7 +92,13 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     } as const;
     let response: IncomingMessage | undefined;
     try {
-      response = await sendRequest(url, options, body, () => new RequestTimedOut(where, 'connect', connectMs), connectMs);
+      response = await sendRequest(
+        url,
+        options,
+        body,
+        () => new RequestTimedOut(where, 'connect', connectMs),
+        connectMs,
+      );
       return await readResponse(response, url, where, { maxBytes, ...(consumeBody && { consumeBody }) });
     } catch (error) {
       throw deadline.signal.aborted ? deadline.signal.reason : toHttpError(error, where, proxy?.describeRoute(url));
@@ -188,7 +200,11 @@ async function* zeroChunksAfterUse(source: AsyncIterable<Buffer>): AsyncGenerato
 }
 
 /** Counts the received bytes, whatever `content-length` says. */
-async function readBoundedBody(response: IncomingMessage, limit: number, createSizeError: ErrorFactory): Promise<Buffer> {
+async function readBoundedBody(
+  response: IncomingMessage,
+  limit: number,
+  createSizeError: ErrorFactory,
+): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;
   const ended = Promise.withResolvers<void>();

@@ -42,7 +42,10 @@ export interface Endpoint {
 }
 
 export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus = false, http }: Endpoint): JsonRpc {
-  const secrets = [...extractUrlSecrets(url), ...(authorization === undefined ? [] : extractHeaderSecrets(authorization))];
+  const secrets = [
+    ...extractUrlSecrets(url),
+    ...(authorization === undefined ? [] : extractHeaderSecrets(authorization)),
+  ];
   // Ids are never reused, so a late answer to an earlier request does not match.
   let ids = 0;
   return async (calls, signal) => {
@@ -91,7 +94,12 @@ function extractHeaderSecrets(authorization: string): string[] {
   return [value, password.join(':')];
 }
 
-function parseBatchResponse(source: ResponseSource, { status, body }: HttpResponse, first: number, count: number): RpcBatch {
+function parseBatchResponse(
+  source: ResponseSource,
+  { status, body }: HttpResponse,
+  first: number,
+  count: number,
+): RpcBatch {
   const { name } = source;
   // An endpoint without batches may refuse them in any way. A single call then shows the real reason.
   if (count > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))

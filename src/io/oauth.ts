@@ -94,7 +94,12 @@ const TokenResponse = z.object({
   expires_in: z.coerce.number().min(0).default(0),
 });
 
-async function createClientAuth({ method, clientSecret, keyId, tokenUrl }: ClientCredentials): Promise<oauth.ClientAuth> {
+async function createClientAuth({
+  method,
+  clientSecret,
+  keyId,
+  tokenUrl,
+}: ClientCredentials): Promise<oauth.ClientAuth> {
   const secret = await clientSecret();
   if (method === 'client_secret_basic') return oauth.ClientSecretBasic(secret);
   if (method !== 'private_key_jwt') return oauth.ClientSecretPost(secret);

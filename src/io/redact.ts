@@ -12,7 +12,9 @@ export function redactSecrets(text: string, secrets: readonly string[]): string 
     .toSorted((a, b) => b.length - a.length);
   const masked = known.reduce((left, secret) => left.replace(new RegExp(escapeRegExp(secret), 'gi'), MASK), text);
   const isSecretFragment = (word: string) => known.some((secret) => secret.toLowerCase().includes(word.toLowerCase()));
-  return masked.replace(/[\w%+~-]+/g, (word) => (word.length >= MIN_FRAGMENT_LENGTH && isSecretFragment(word) ? MASK : word));
+  return masked.replace(/[\w%+~-]+/g, (word) =>
+    word.length >= MIN_FRAGMENT_LENGTH && isSecretFragment(word) ? MASK : word,
+  );
 }
 
 const escapeRegExp = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');

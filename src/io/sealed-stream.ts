@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { splitIntoFixedChunks, freeChunk } from './chunks.ts';
+import { freeChunk, splitIntoFixedChunks } from './chunks.ts';
 
 /** Plain bytes in each chunk of a sealed stream. Only the last may have fewer. */
 export const CHUNK_BYTES = 65_536;

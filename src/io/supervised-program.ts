@@ -30,7 +30,10 @@ export function startSupervisedProgram(argv: readonly string[], environment: Nod
   const stopGracefully = async () => {
     program.stdin.end();
     const abort = new AbortController();
-    await Promise.race([program.ended, sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined)]);
+    await Promise.race([
+      program.ended,
+      sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined),
+    ]);
     abort.abort();
     await program.stop();
   };

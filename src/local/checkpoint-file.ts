@@ -4,7 +4,7 @@ import { Checkpoint } from '../core/checkpoint.ts';
 import type { Signer } from '../core/ports.ts';
 import { sha256 } from '../io/digest.ts';
 import { verifySignature } from '../io/signatures.ts';
-import { type ValueStore, createJsonStore } from './json-store.ts';
+import { createJsonStore, type ValueStore } from './json-store.ts';
 
 interface Signed {
   readonly checkpoint: Checkpoint;

@@ -34,7 +34,11 @@ export async function translateDiskErrors<T>(path: string, operation: Promise<T>
 }
 
 /** Like `translateDiskErrors`, but resolves to undefined for an error code in `codes`. */
-export async function ignoreErrorCodes<T>(path: string, codes: readonly string[], operation: Promise<T>): Promise<T | undefined> {
+export async function ignoreErrorCodes<T>(
+  path: string,
+  codes: readonly string[],
+  operation: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await operation;
   } catch (error) {

@@ -1,6 +1,6 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
+import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 
 /** Free bytes for this user on the disk of `path`, which need not exist yet. Rejects with `VaultUnavailable`. */
 export async function readFreeBytes(path: string): Promise<number> {
@@ -14,7 +14,8 @@ export async function isSameFileSystem(a: string, b: string): Promise<boolean> {
   return one === other;
 }
 
-const readDeviceId = async (path: string): Promise<number> => (await translateDiskErrors(path, stat(await findNearestExistingPath(path)))).dev;
+const readDeviceId = async (path: string): Promise<number> =>
+  (await translateDiskErrors(path, stat(await findNearestExistingPath(path)))).dev;
 
 /** `path`, or the closest folder above it that exists. */
 export async function findNearestExistingPath(path: string): Promise<string> {

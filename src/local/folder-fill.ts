@@ -13,7 +13,9 @@ const SYNC_INTERVAL_BYTES = 32 * 1024 * 1024;
 export const createHashingWriter =
   (tree: FolderTree, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) =>
   (file: FileHandle): Promise<{ readonly size: number; readonly sha256: Sha256 }> =>
-    withBlock((even) => withBlock((odd) => writeAndHash(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))));
+    withBlock((even) =>
+      withBlock((odd) => writeAndHash(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))),
+    );
 
 /** Writes one block while the next is produced, so that the disk and the body's filters do not wait for each other. */
 async function writeAndHash(

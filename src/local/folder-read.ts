@@ -2,11 +2,11 @@ import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ByteRange, NoSuchKey, type StoredObject } from '../core/vault.ts';
+import { mapInPages } from '../vault/concurrency.ts';
 import { clampRange } from '../vault/get-small.ts';
 import { checkPrefix, isKey } from '../vault/keys.ts';
-import { mapInPages } from '../vault/concurrency.ts';
-import { translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
-import { toFileStats, type FolderTree, NOT_FOUND_CODES, resolveKeyPath } from './folder-tree.ts';
+import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import { type FolderTree, NOT_FOUND_CODES, resolveKeyPath, toFileStats } from './folder-tree.ts';
 
 /** Large enough that the cost of the system call does not matter. */
 const BLOCK_BYTES = 1024 * 1024;
@@ -98,7 +98,9 @@ const MAX_EAGER_ENTRIES = 4;
 /** Lists the matching entries of the folder `inside` (empty, or ending in `/`) in key order. */
 async function listFolderEntries(query: ListQuery, inside: string): Promise<Entry[]> {
   const { tree, prefix, after } = query;
-  const found = (await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, readdir(join(tree.root, inside), { withFileTypes: true }))) ?? [];
+  const found =
+    (await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, readdir(join(tree.root, inside), { withFileTypes: true }))) ??
+    [];
   // A folder is sorted with its slash, as its keys are: `a-b` before `a/b` before `a0`.
   const names = found.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name)).sort();
   const wanted = names
@@ -107,7 +109,9 @@ async function listFolderEntries(query: ListQuery, inside: string): Promise<Entr
     .filter((key) => key > after || (key.endsWith('/') && after.startsWith(key)));
   if (inside === '' || wanted.length > MAX_EAGER_ENTRIES) return wanted;
   const expanded = await Promise.all(
-    wanted.map(async (key) => (key.endsWith('/') ? listFolderEntries(query, key) : ((await statListedKey(query, key)) ?? []))),
+    wanted.map(async (key) =>
+      key.endsWith('/') ? listFolderEntries(query, key) : ((await statListedKey(query, key)) ?? []),
+    ),
   );
   return expanded.flat();
 }

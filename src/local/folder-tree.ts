@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import { lstat, mkdir, open, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { checkKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
-import { translateDiskErrors, createUnexpectedFileError, ignoreErrorCodes } from './disk-errors.ts';
+import { createUnexpectedFileError, ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 
 export const NOT_FOUND_CODES: readonly string[] = ['ENOENT', 'ENOTDIR'];
 
@@ -24,7 +24,11 @@ export interface FolderTree {
 }
 
 export const createFolderTree = (path: string, guard: FolderTree['guard'] = async () => {}): FolderTree => ({
-  ...{ root: resolve(path), settled: new Set(), syncs: new Map(), real: undefined, guard },
+  root: resolve(path),
+  settled: new Set(),
+  syncs: new Map(),
+  real: undefined,
+  guard,
 });
 
 /** The path of `key`; undefined if its folder does not exist. */
@@ -58,7 +62,9 @@ export function syncFolder(tree: FolderTree, path: string): Promise<void> {
   if (current === undefined) {
     const entry = { running: syncNow(tree, path), next: undefined };
     tree.syncs.set(path, entry);
-    return entry.running.finally(() => tree.syncs.get(path) === entry && entry.next === undefined && tree.syncs.delete(path));
+    return entry.running.finally(
+      () => tree.syncs.get(path) === entry && entry.next === undefined && tree.syncs.delete(path),
+    );
   }
   current.next ??= current.running
     .catch(() => {})

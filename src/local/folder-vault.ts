@@ -7,7 +7,7 @@ import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreErrorCodes } from './disk-errors.ts';
 import { createHashingWriter } from './folder-fill.ts';
 import { list, read, stat } from './folder-read.ts';
-import { type FolderTree, createFolderTree, NOT_FOUND_CODES, resolveKeyPath, syncFolder } from './folder-tree.ts';
+import { createFolderTree, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, syncFolder } from './folder-tree.ts';
 import { storeOnce } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
 
@@ -20,7 +20,8 @@ export const createFolderVault = (path: string): Vault => createTreeVault(create
 export function createTreeVault(tree: FolderTree): Vault {
   return {
     url: pathToFileURL(tree.root).href,
-    putOnce: async (key, body) => (await storeOnce(tree, key, createHashingWriter(tree, toByteStream(body)))) !== undefined,
+    putOnce: async (key, body) =>
+      (await storeOnce(tree, key, createHashingWriter(tree, toByteStream(body)))) !== undefined,
     writeOnce: async (key, body, signal) => {
       const written = await storeOnce(tree, key, createHashingWriter(tree, body, signal));
       if (written === undefined) throw new KeyTaken(key);

@@ -3,8 +3,16 @@ import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { checkKey, InvalidKey } from '../vault/keys.ts';
-import { translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
-import { toFileStats, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, ensureKeyFolder, syncFolder, ensureUnfinishedFolder } from './folder-tree.ts';
+import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
+import {
+  ensureKeyFolder,
+  ensureUnfinishedFolder,
+  type FolderTree,
+  NOT_FOUND_CODES,
+  resolveKeyPath,
+  syncFolder,
+  toFileStats,
+} from './folder-tree.ts';
 
 const NEW_FILE = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
 
@@ -15,7 +23,11 @@ export type ContentWriter<T extends object> = (file: FileHandle, path: string) =
  * Stores a new object: `fill` writes a temporary file, which is then hard-linked to the key's path. Resolves to the
  * result of `fill`, or to undefined if the key exists already.
  */
-export async function storeOnce<T extends object>(tree: FolderTree, key: string, fill: ContentWriter<T>): Promise<T | undefined> {
+export async function storeOnce<T extends object>(
+  tree: FolderTree,
+  key: string,
+  fill: ContentWriter<T>,
+): Promise<T | undefined> {
   if (await isTaken(tree, key)) return undefined;
   const { temporary, file } = await createTemporaryFile(tree);
   try {

@@ -11,10 +11,21 @@ export const FolderTaken = defineError('FolderTaken', 'usage');
 
 /** Files that operating systems create on a disk. */
 const SYSTEM_FILE_NAMES = new Set([
-  ...['lost+found', '.DS_Store', '.Spotlight-V100', '.Trashes', '.fseventsd', '.TemporaryItems', '.snapshot', '.zfs'],
-  ...['System Volume Information', '$RECYCLE.BIN', 'desktop.ini', 'Thumbs.db'],
+  'lost+found',
+  '.DS_Store',
+  '.Spotlight-V100',
+  '.Trashes',
+  '.fseventsd',
+  '.TemporaryItems',
+  '.snapshot',
+  '.zfs',
+  'System Volume Information',
+  '$RECYCLE.BIN',
+  'desktop.ini',
+  'Thumbs.db',
 ]);
-const isSystemFile = (name: string): boolean => SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
+const isSystemFile = (name: string): boolean =>
+  SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
 
 /** Rejects with `FolderTaken` if the folder has files that do not belong to a vault. */
 export async function assertNoForeignFiles(folder: string): Promise<void> {
@@ -28,7 +39,8 @@ export async function assertNoForeignFiles(folder: string): Promise<void> {
 
 /** Returns the first file that does not belong to a vault, relative to `root`. */
 async function findForeignFile(root: string, inside: string): Promise<string | undefined> {
-  const entries = (await ignoreErrorCodes(root, NOT_FOUND_CODES, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
+  const entries =
+    (await ignoreErrorCodes(root, NOT_FOUND_CODES, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
   for (const entry of entries) {
     const key = inside + entry.name;
     if (inside === '' && (entry.name === UNFINISHED || isSystemFile(entry.name))) continue;

@@ -1,5 +1,5 @@
-import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 import { readFreeBytes } from './disk.ts';
 
 /** The factor by which a set is expected to grow, at most, over the previous one. */
@@ -16,7 +16,8 @@ export async function assertEnoughSpace(
   readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<void> {
   if (lastBytes === undefined) return;
-  const [needed, available] = [Math.ceil(lastBytes * GROWTH), await readFree(folder)];
+  const needed = Math.ceil(lastBytes * GROWTH);
+  const available = await readFree(folder);
   if (available >= needed) return;
   throw new DiskTooFull(
     `the disk of ${folder} has ${formatBytes(available)} free; the next set will need about ${formatBytes(needed)}`,

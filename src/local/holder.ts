@@ -6,7 +6,8 @@ import { hostname } from 'node:os';
  * Creates a lease holder id for this process: `host/boot/namespace/pid/start/nonce`. Boot id, pid namespace and start
  * time distinguish it from a later process with the same pid. Only Linux has them; elsewhere they are `-`.
  */
-export const createHolderId = (): string => [...readMachineIdentity(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
+export const createHolderId = (): string =>
+  [...readMachineIdentity(), process.pid, readProcessStartTime(process.pid) ?? '-', randomUUID()].join('/');
 
 /**
  * True only if the holder's process has certainly ended: it ran on this machine, in this boot and pid namespace, and its pid
@@ -56,4 +57,5 @@ function readOrPlaceholder(read: () => string): string {
   }
 }
 
-const isNotFoundError = (error: unknown): boolean => ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');
+const isNotFoundError = (error: unknown): boolean =>
+  ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');

@@ -21,7 +21,8 @@ const readMounts = (state: string): Promise<Mounts> =>
 
 /** Records the mount point of `vault` in the folder `state`, unless both are on one disk or `state` is read-only. */
 export async function recordMountPoint(state: string, vault: string): Promise<void> {
-  const [mounts, mount] = [await readMounts(state), await findMountPoint(vault)];
+  const mounts = await readMounts(state);
+  const mount = await findMountPoint(vault);
   if (mount === (mounts[vault] ?? (await findMountPoint(state)))) return;
   await createJsonStore<Mounts>(getMountsPath(state))
     .write({ ...mounts, [vault]: mount })

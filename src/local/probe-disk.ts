@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { VaultUnfit } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { findNearestExistingPath } from './disk.ts';
-import { translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
+import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /** Length of the longest file name in a vault: the signature of one key over another. */
@@ -88,7 +88,10 @@ const createNoColonsError = (folder: string) =>
   );
 
 const createShortNamesError = (folder: string) =>
-  new VaultUnfit(`the file system at ${folder} allows no names of ${MAX_NAME_LENGTH} characters`, `Name ${OTHER_FILE_SYSTEM}.`);
+  new VaultUnfit(
+    `the file system at ${folder} allows no names of ${MAX_NAME_LENGTH} characters`,
+    `Name ${OTHER_FILE_SYSTEM}.`,
+  );
 
 const createNoHardLinksError = (folder: string) =>
   new VaultUnfit(

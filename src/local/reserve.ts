@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { type Vault, VaultUnavailable } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { readFreeBytes } from './disk.ts';
-import { hasDiskFullCode, translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
+import { hasDiskFullCode, ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /**
@@ -49,7 +49,8 @@ export const withReserve = (vault: Vault, folder: string): Vault => ({
 });
 
 /** Whether a write failed because the disk or this user's quota is full. */
-export const isDiskFull = (error: unknown): boolean => error instanceof VaultUnavailable && hasDiskFullCode(error.cause);
+export const isDiskFull = (error: unknown): boolean =>
+  error instanceof VaultUnavailable && hasDiskFullCode(error.cause);
 
 /** Frees a part of the reserve. Resolves to false if nothing is left. */
 async function shrinkReserve(folder: string): Promise<boolean> {

@@ -3,7 +3,7 @@ import { type FileHandle, open, realpath, rename, unlink } from 'node:fs/promise
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { toCanonicalBytes } from '../core/canonical.ts';
-import { defineError, LedgerholdError, getErrorMessage } from '../core/errors.ts';
+import { defineError, getErrorMessage, LedgerholdError } from '../core/errors.ts';
 import { Seen } from '../core/seen.ts';
 import { NotADocument, parseDocument } from '../vault/documents.ts';
 import { getErrorCode } from './disk-errors.ts';
@@ -39,7 +39,8 @@ async function readBounded(path: string): Promise<Uint8Array> {
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await file.stat();
-    if (!stats.isFile() || stats.size > MAX_FILE_BYTES) throw new Error(`${path} is not a file of at most ${MAX_FILE_BYTES} bytes`);
+    if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
+      throw new Error(`${path} is not a file of at most ${MAX_FILE_BYTES} bytes`);
     return await file.readFile();
   } finally {
     await file.close();

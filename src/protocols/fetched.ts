@@ -68,7 +68,10 @@ export interface FetchPorts extends NodePorts {
   /** Reads the node's identity from its database with this role. Undefined if the database is unreachable. */
   readIdentity(role: string): Promise<string | undefined>;
   /** Creates a capture that records why the component is absent. `identity` is the component's owner. */
-  recordAbsence(why: LedgerholdError | { readonly keptElsewhere: string }, identity: string | undefined): Promise<Captured>;
+  recordAbsence(
+    why: LedgerholdError | { readonly keptElsewhere: string },
+    identity: string | undefined,
+  ): Promise<Captured>;
 }
 
 /** Capabilities that only self-hosted backups have, not Lambdas. */
@@ -78,7 +81,10 @@ export interface LocalFetchPorts extends FetchPorts {
   /** Takes a snapshot of a volume, and waits until it is ready. Retention deletes it with the set. */
   snapshot?(volume: Volume): Promise<VolumeFile & { readonly content: string }>;
   /** Like `store`, for an artifact of any size, in bounded memory. */
-  storeChunks(pieces: Iterable<ArtifactChunk>, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
+  storeChunks(
+    pieces: Iterable<ArtifactChunk>,
+    form: { readonly name: string; readonly content: string },
+  ): Promise<Artifact>;
   /**
    * Runs `work` while the component's service is stopped, and always restarts the service; after a crash, the next
    * `backup`, `serve` or `doctor` does. Resolves to the result and the downtime.

@@ -41,7 +41,10 @@ export interface LedgerCommandPorts extends NodePorts {
    */
   openComponent(component: string): Promise<{ readonly set: Manifest; readonly bytes: AsyncIterable<Uint8Array> }>;
   /** Queries the running node's database with this role. Resolves to the reason if that is not possible. */
-  queryFacts(role: string, queries: readonly FactQuery[]): Promise<{ readonly facts: Facts } | { readonly unknown: string }>;
+  queryFacts(
+    role: string,
+    queries: readonly FactQuery[],
+  ): Promise<{ readonly facts: Facts } | { readonly unknown: string }>;
   /** Reads a file that the user named, and returns its absolute path too. */
   readUserFile(path: string, maxBytes: number): Promise<{ readonly path: string; readonly bytes: Buffer }>;
   /** The absolute path for a new file. Rejects with `FileExists`. */

@@ -4,7 +4,7 @@ import type { Captured } from '../core/sets/receipts.ts';
 import type { FetchedSource } from '../core/snapshots/capture-sources.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
 import type { Fence } from './fence.ts';
-import type { Calls, Fetched, FetchPorts, StoppableService, NodePorts } from './fetched.ts';
+import type { Calls, Fetched, FetchPorts, NodePorts, StoppableService } from './fetched.ts';
 import type { DumpCommandPorts, LedgerCommand } from './ledger-command.ts';
 import type { SetNode } from './node-schema.ts';
 import type { Protocol } from './protocol.ts';

@@ -20,7 +20,8 @@ export function getSetLedger(name: string): SetLedger {
 }
 
 /** The components of a node that are not databases. */
-export const listFetchedComponents = (node: SetNode): readonly Fetched[] => getSetLedger(node.protocol).fetched?.(node) ?? [];
+export const listFetchedComponents = (node: SetNode): readonly Fetched[] =>
+  getSetLedger(node.protocol).fetched?.(node) ?? [];
 
 /** The protocols of all ledgers that are backed up as sets. */
 export const protocols: readonly Protocol[] = ledgers.flatMap((ledger) =>

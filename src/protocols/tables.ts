@@ -92,4 +92,5 @@ export function requireInteger(row: FactRow, table: string, column: string): str
 }
 
 /** A value for a message: quoted and shortened. */
-export const quoteValue = (value: string): string => JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);
+export const quoteValue = (value: string): string =>
+  JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);

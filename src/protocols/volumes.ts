@@ -41,7 +41,9 @@ export const formatVolumeLocation = (volume: Volume): string =>
 
 /** Describes how a run snapshots the volume, for display. */
 export const describeSnapshotCall = (volume: Volume): string =>
-  'ebs' in volume ? `EBS snapshot of ${formatVolumeLocation(volume)}` : `VolumeSnapshot of ${formatVolumeLocation(volume)}, by kubectl`;
+  'ebs' in volume
+    ? `EBS snapshot of ${formatVolumeLocation(volume)}`
+    : `VolumeSnapshot of ${formatVolumeLocation(volume)}, by kubectl`;
 
 /** Readers for the volume snapshot artifacts in a set, keyed by `Artifact.content`. */
 export const VOLUME_CONTENTS: Readonly<Record<string, ContentReader>> = {

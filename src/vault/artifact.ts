@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { isChunked, ChunkList } from '../core/sets/chunks.ts';
+import { ChunkList, isChunked } from '../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 import { freeChunksAfterUse } from '../io/chunks.ts';
@@ -61,7 +61,10 @@ export async function storeArtifact(
     size += bytes.length;
     options.onBytes?.(size);
   };
-  const captured = tapStream(bytesPerSecond === undefined ? source : throttleStream(source, bytesPerSecond, signal), count);
+  const captured = tapStream(
+    bytesPerSecond === undefined ? source : throttleStream(source, bytesPerSecond, signal),
+    count,
+  );
   const compressed = compress === 'none' ? captured : freeChunksAfterUse(createCompressor(compress)(captured));
   const encrypted = encryption.filter(options.context)(compressed);
   const sealed = encryption.encoding === undefined ? encrypted : freeChunksAfterUse(encrypted);

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { toCanonicalBytes, serializeCanonicalJson } from '../core/canonical.ts';
+import { serializeCanonicalJson, toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';

@@ -16,7 +16,8 @@ export function parseEndorsementKey(key: string): { readonly fingerprint: string
 }
 
 export const getRunsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
-export const getRunPrefix = (node: string, slot: string, fence: number): string => `${getRunsPrefix(node, slot)}${fence}/`;
+export const getRunPrefix = (node: string, slot: string, fence: number): string =>
+  `${getRunsPrefix(node, slot)}${fence}/`;
 export const getReceiptKey = (
   run: { readonly node: string; readonly slot: string; readonly fence: number },
   component: string,
@@ -44,7 +45,8 @@ export const getSnapshotCopyKey = (run: { node: string; slot: string; fence: num
   `${getRunPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
 
 export const getManifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
-export const getManifestKey = (node: string, seq: number): string => `${getManifestsPrefix(node)}${padNumber(seq)}.json`;
+export const getManifestKey = (node: string, seq: number): string =>
+  `${getManifestsPrefix(node)}${padNumber(seq)}.json`;
 export const getTombstoneKey = (node: string, seq: number): string => `sets/${node}/tombstones/${padNumber(seq)}.json`;
 /** A document's signature is stored next to it. Its name has the digest of the signed bytes. */
 export const getSignatureKey = (documentKey: string, digest: string): string =>
@@ -59,7 +61,8 @@ export const getChainFileKey = (node: string, name: string): string => `${getCha
 export const getRecordsPrefix = (node: string, name = ''): string => `${getChainPrefix(node)}records/${name}`;
 export const getRecordKey = (node: string, name: string): string => `${getRecordsPrefix(node, name)}.json`;
 export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
-export const getChainManifestKey = (node: string, seq: number): string => `${getChainManifestsPrefix(node)}${padNumber(seq)}.json`;
+export const getChainManifestKey = (node: string, seq: number): string =>
+  `${getChainManifestsPrefix(node)}${padNumber(seq)}.json`;
 export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
 /** The end that an attempt agreed on before it read the first block. */
 export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
@@ -89,7 +92,8 @@ export const getSettingsKey = (node: string, n: number): string => `${getSetting
 export const getMembersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
 export const getMemberKey = (member: string, n: number): string => `${getMembersPrefix(member)}${padNumber(n)}.json`;
 export const getDeliveriesPrefix = (member: string): string => `deliveries/${member}/`;
-export const getDeliveryKey = (member: string, seq: number): string => `${getDeliveriesPrefix(member)}${padNumber(seq)}.json`;
+export const getDeliveryKey = (member: string, seq: number): string =>
+  `${getDeliveriesPrefix(member)}${padNumber(seq)}.json`;
 /**
  * Markers that this vault keeps about a destination that it cannot read. `begun`: this vault has started to deliver
  * there. `again`: a further delivery has continued there. `other`: another vault had delivered there first.

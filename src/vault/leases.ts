@@ -7,7 +7,7 @@ import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, NotADocument, putDocument, readDocument } from './documents.ts';
 import { getLeaseKey, getLeasesPrefix, parseKeyNumber } from './layout.ts';
-import { type ManifestLog, type ManifestFields, findSlotManifest, readHeadManifest } from './manifest-log.ts';
+import { findSlotManifest, type ManifestFields, type ManifestLog, readHeadManifest } from './manifest-log.ts';
 
 /** One attempt at a slot. */
 export interface Attempt {
@@ -42,7 +42,8 @@ export async function readLease(vault: Vault, key: string): Promise<Document<Lea
 /** The newest version of a slot's lease. Rejects with `NotADocument`. */
 export async function readLatestLease(vault: Vault, node: string, slot: string): Promise<Document<Lease> | undefined> {
   let newest: string | undefined;
-  for await (const { key } of vault.list(getLeasesPrefix(node, slot))) if (parseKeyNumber(key) !== undefined) newest = key;
+  for await (const { key } of vault.list(getLeasesPrefix(node, slot)))
+    if (parseKeyNumber(key) !== undefined) newest = key;
   return newest === undefined ? undefined : readLease(vault, newest);
 }
 
@@ -130,7 +131,10 @@ export async function recordRefusal(
   if (claimed.outcome === 'taken') await endLease(ports, { ...slotRef, fence: claimed.fence }, 'failed', error);
 }
 
-function buildHeldLease(ports: LeasePorts, { fence, head, holder }: { fence: number; head: number; holder: string }): Term {
+function buildHeldLease(
+  ports: LeasePorts,
+  { fence, head, holder }: { fence: number; head: number; holder: string },
+): Term {
   const now = ports.clock.now();
   return {
     format: 'ledgerhold/lease/1',
@@ -165,7 +169,8 @@ function putLease(
   latest: Document<Lease> | undefined,
   term: Term,
 ): Promise<{ won: boolean }> {
-  const [node, slot] = [NodeName.parse(slotRef.node), Slot.parse(slotRef.slot)];
+  const node = NodeName.parse(slotRef.node);
+  const slot = Slot.parse(slotRef.slot);
   const lease = { ...term, node, slot, n: (latest?.value.n ?? 0) + 1 };
   return putDocument(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
 }

@@ -72,7 +72,10 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
       await claimVaultFormat(vault, network);
       const encryption = await ports.encryption();
       return storeArtifact(vault, getKey(name), bytes, {
-        ...{ content, compress: 'zstd', encryption, signal },
+        content,
+        compress: 'zstd',
+        encryption,
+        signal,
         context: { network, node, component: content },
       });
     },

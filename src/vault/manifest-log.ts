@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { ChainDamaged, Manifest } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, parseKeyNumber, getRunsPrefix, getSignatureKey } from './layout.ts';
+import { getManifestKey, getManifestsPrefix, getRunsPrefix, getSignatureKey, parseKeyNumber } from './layout.ts';
 
 /** The fields that manifests of all kinds have. */
 export interface ManifestFields {

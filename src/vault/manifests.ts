@@ -6,10 +6,10 @@ import type { ComponentReading } from '../core/sets/positions.ts';
 import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
 import { isSnapshot } from '../core/snapshots/snapshots.ts';
 import type { Vault } from '../core/vault.ts';
-import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, parseKeyNumber, getTombstoneKey } from './layout.ts';
-import { findHeadSeq, SETS } from './manifest-log.ts';
 import { mapInPages } from './concurrency.ts';
+import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from './layout.ts';
+import { findHeadSeq, SETS } from './manifest-log.ts';
 
 export type StoredManifest = Document<Manifest>;
 

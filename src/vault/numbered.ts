@@ -44,7 +44,8 @@ export async function findNewestNumber(vault: Vault, numbered: Numbered, near = 
  * listings for 2,000 documents, 12 for 20,000.
  */
 async function findLastPageStart(vault: Vault, numbered: Numbered): Promise<number> {
-  let [low, step] = [0, DOCUMENTS_PER_PAGE];
+  let low = 0;
+  let step = DOCUMENTS_PER_PAGE;
   // Keys have eight digits. A longer number would sort before them, and the loop would not end.
   while (low + step < MAX_SEQ && (await hasLaterDocument(vault, numbered, low + step))) {
     low += step;

@@ -8,8 +8,8 @@ import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix, getSignatureKey } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
+import { checkSigned, loadTrustedKeys, publishKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
-import { checkSigned, publishKey, type Trust, loadTrustedKeys } from './trust.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
 

@@ -2,8 +2,8 @@ import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { toCanonicalPem, computeKeyFingerprint, matchesKeyFingerprint, verifySignature } from '../io/signatures.ts';
-import { getEndorsementKey, parseEndorsementKey, getPublicKeyKey } from './layout.ts';
+import { computeKeyFingerprint, matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../io/signatures.ts';
+import { getEndorsementKey, getPublicKeyKey, parseEndorsementKey } from './layout.ts';
 
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
@@ -39,7 +39,8 @@ export async function loadTrustedKeys(vault: Vault, given: readonly string[]): P
     for (const { key, fingerprint, by } of endorsements) {
       const endorser = trust.get(by);
       if (endorser === undefined || trust.has(fingerprint)) continue;
-      const [pem, signature] = [await vault.get(getPublicKeyKey(fingerprint)), await vault.get(key)];
+      const pem = await vault.get(getPublicKeyKey(fingerprint));
+      const signature = await vault.get(key);
       if (pem === undefined || signature === undefined || !verifySignature(endorser, pem, signature)) continue;
       const text = Buffer.from(pem).toString();
       if (computeKeyFingerprint(text) === fingerprint) trust.set(fingerprint, text);

@@ -1,7 +1,7 @@
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { isNewerFormat } from './format.ts';
-import { getChainPrefix, FORMAT_KEY } from './layout.ts';
+import { FORMAT_KEY, getChainPrefix } from './layout.ts';
 
 /** All names that a history may have under `chain/<node>/`. */
 const CHAIN_KEY_PATTERN =
@@ -17,8 +17,21 @@ const isObservationsKey = (node: string, key: string): boolean =>
 
 /** The top folders of a vault. `docs/formats/vault-v1.md` describes them. */
 const FOLDERS = [
-  ...['keys', 'sets', 'chain', 'leases', 'holds', 'drills', 'members', 'deliveries', 'proofs', 'settings', 'lightning'],
-  ...['begun', 'takeovers', 'restores', 'ledgers'],
+  'keys',
+  'sets',
+  'chain',
+  'leases',
+  'holds',
+  'drills',
+  'members',
+  'deliveries',
+  'proofs',
+  'settings',
+  'lightning',
+  'begun',
+  'takeovers',
+  'restores',
+  'ledgers',
   // In a member's store: test files of checks.
   'canary',
 ];
@@ -56,7 +69,12 @@ export function findUncitedObjects(node: string, keys: Iterable<string>, cited: 
   const belongsToChain = (key: string): boolean => isChainKey(node, key);
   const why = 'the manifest has not arrived yet, or the run was interrupted';
   return [
-    ...noteObjects('OBJECT_UNCITED', getChainPrefix(node), uncited.filter(belongsToChain), `that no manifest of ${node} cites: ${why}`),
+    ...noteObjects(
+      'OBJECT_UNCITED',
+      getChainPrefix(node),
+      uncited.filter(belongsToChain),
+      `that no manifest of ${node} cites: ${why}`,
+    ),
     ...noteObjects(
       'OBJECT_FOREIGN',
       getChainPrefix(node),

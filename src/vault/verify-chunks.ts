@@ -1,4 +1,4 @@
-import { type Finding, createViolation } from '../core/proof.ts';
+import { createViolation, type Finding } from '../core/proof.ts';
 import type { ChunkList } from '../core/sets/chunks.ts';
 import type { Artifact } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';

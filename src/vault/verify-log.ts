@@ -1,13 +1,20 @@
 import type { KnownLog } from '../core/checkpoint.ts';
-import { type Finding, createViolation } from '../core/proof.ts';
+import { createViolation, type Finding } from '../core/proof.ts';
 import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
+import { mapConcurrent } from './concurrency.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
-import { getManifestKey, getManifestsPrefix, parseKeyNumber, getSignatureKey, getTombstoneKey, getTombstonesPrefix } from './layout.ts';
-import { type ManifestLog, type ManifestFields, SETS } from './manifest-log.ts';
+import {
+  getManifestKey,
+  getManifestsPrefix,
+  getSignatureKey,
+  getTombstoneKey,
+  getTombstonesPrefix,
+  parseKeyNumber,
+} from './layout.ts';
+import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listNumbersToVerify } from './numbered.ts';
-import { mapConcurrent } from './concurrency.ts';
 import { checkSigned, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
@@ -58,13 +65,18 @@ export async function verifyManifestLog(
   const expired = seqs.filter((seq) => seq <= manifests.length && known?.isNew(getTombstoneKey(node, seq)) === true);
   const ofExpired = await mapConcurrent(expired, (seq) => readEntry(context, seq));
   const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
-  findings.push(...verifyNumberingStart(seqs, getManifestKey(node, 0)), ...(await findOrphanedTombstones(vault, node, head)));
+  findings.push(
+    ...verifyNumberingStart(seqs, getManifestKey(node, 0)),
+    ...(await findOrphanedTombstones(vault, node, head)),
+  );
   return { entries, findings };
 }
 
 /** Reports a manifest with the number 0, because numbering starts at 1. `zero` is the key it would have. */
 export const verifyNumberingStart = (seqs: readonly number[], zero: string): Finding[] =>
-  seqs[0] === 0 ? [createViolation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)] : [];
+  seqs[0] === 0
+    ? [createViolation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)]
+    : [];
 
 export const indexSlots = (manifests: KnownLog['manifests']): Map<string, number> =>
   new Map(manifests.map(({ slot }, n) => [slot, n + 1]));
@@ -179,7 +191,12 @@ async function verifyTombstone(
   if (tombstone !== undefined) {
     own.push(...(await verifyDocumentSignature(context, tombstone, tombstone.value.signer)));
     const recorded = tombstone.value;
-    if (recorded.manifest !== manifest.sha256 || recorded.seq !== seq || recorded.node !== node || recorded.network !== network) {
+    if (
+      recorded.manifest !== manifest.sha256 ||
+      recorded.seq !== seq ||
+      recorded.node !== node ||
+      recorded.network !== network
+    ) {
       own.push(createViolation('TOMBSTONE_FOREIGN', key, `${key} is about another manifest`));
     }
   }
@@ -197,7 +214,8 @@ export async function verifyDocumentSignature(
   const { key, bytes } = document;
   const checked = await checkSigned(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest));
   if (checked === 'good') return [];
-  if (checked === 'missing') return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];
+  if (checked === 'missing')
+    return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];
   if (checked === 'wrong')
     return [createViolation('SIGNATURE_WRONG', key, `the signature of ${key} does not match its bytes`)];
   if (trust.size > 0)
@@ -218,7 +236,11 @@ async function findOrphanedTombstones(vault: Vault, node: string, head: number):
 }
 
 /** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as an unreachable vault. */
-export async function readOrAddFinding<T>(findings: Finding[], about: string, read: () => Promise<T>): Promise<T | undefined> {
+export async function readOrAddFinding<T>(
+  findings: Finding[],
+  about: string,
+  read: () => Promise<T>,
+): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {

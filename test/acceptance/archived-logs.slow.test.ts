@@ -67,9 +67,14 @@ nodes:
 
   const plan = async (at: string): Promise<{ plan: NetworkPlan; folder: string; text: string }> => {
     const shell = {
-      ...{ flags: { config: 'ledgerhold.yaml', json: false, quiet: true }, cwd: folder, env },
-      ...{ clock: { now: () => new Date() }, signal: AbortSignal.any([]) },
-      ...{ note: () => {}, warn: () => {}, redraw: async () => false },
+      flags: { config: 'ledgerhold.yaml', json: false, quiet: true },
+      cwd: folder,
+      env,
+      clock: { now: () => new Date() },
+      signal: AbortSignal.any([]),
+      note: () => {},
+      warn: () => {},
+      redraw: async () => false,
       progress: () => Promise.reject(new Error('no progress')),
     };
     const outcome = await planServers(shell, { at, apart: APART, lost: ['sync/sequencer'] });

@@ -79,8 +79,17 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
 
   const prove = (sets?: string[]) =>
     verifyVault({
-      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const, ...(sets && { sets }) },
-      deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt: createAgeDecryption(identity) }),
+      vault,
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes' as const,
+      ...(sets && { sets }),
+      deep: (proof, manifest) =>
+        verifySetContents(proof, manifest, {
+          vault,
+          protocolNamed: getProtocol,
+          decrypt: createAgeDecryption(identity),
+        }),
     });
 
   test('in the right order are proven, with the positions that were read when they were recorded', async () => {

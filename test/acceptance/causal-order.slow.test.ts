@@ -39,7 +39,10 @@ describeWithPostgres(`${ROUNDS} sets of a validator at work`, () => {
   beforeAll(async () => {
     network = await demoNetwork();
     const oauth = await startOAuthServer({
-      ...{ clientId: 'backup', clientSecret: SECRET, audience: 'validator', now: () => new Date() },
+      clientId: 'backup',
+      clientSecret: SECRET,
+      audience: 'validator',
+      now: () => new Date(),
     });
     const validator = await startValidatorEndpoint({ participant: network.who, accepts: oauth.accepts });
     stop = [() => validator.stop(), () => oauth.stop(), () => network.stop()];
@@ -77,8 +80,16 @@ nodes:
 
   async function prove(vault: MemoryVault) {
     return verifyVault({
-      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const },
-      deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt: createAgeDecryption(identity) }),
+      vault,
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes' as const,
+      deep: (proof, manifest) =>
+        verifySetContents(proof, manifest, {
+          vault,
+          protocolNamed: getProtocol,
+          decrypt: createAgeDecryption(identity),
+        }),
     });
   }
 
@@ -107,7 +118,12 @@ nodes:
   test(`${ROUNDS} reversed captures under forged receipts, and forged positions in them, are refused by what the dumps hold`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
-    const believed = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+    const believed = await verifyVault({
+      vault,
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes',
+    });
     expect(believed.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
     const { sets } = await prove(vault);
     expect(sets.map(({ status }) => status)).toEqual(slots.map(() => 'violated'));
@@ -125,7 +141,11 @@ nodes:
     const run = buildRun(loaded, prepared, slot, 'manual');
     const taken = new Map<string, Captured>();
     const ports = {
-      ...{ vault, signer: world.keys.signer, clock: { now: () => new Date() }, holderGone: () => false, protocolNamed: getProtocol },
+      vault,
+      signer: world.keys.signer,
+      clock: { now: () => new Date() },
+      holderGone: () => false,
+      protocolNamed: getProtocol,
       captures: {
         source: () => ({ kind: 'forged', at: 'forged' }),
         start: async (order: { component: string }) => order.component,

@@ -69,7 +69,8 @@ nodes:
   const backup = () => cli('backup', '--slot', `run-${++slot}`);
 
   test('is exported run after run, without a gap, at the height of the moment', async () => {
-    let [head, highest] = [10, 10];
+    let head = 10;
+    let highest = 10;
     const growing = setInterval(() => setHead((head = Math.min(head + 1, highest))), 25);
     try {
       const heights: number[] = [];

@@ -24,8 +24,12 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
     let slot = 0;
     const run = () =>
       backUpChain(network.nodes, {
-        ...{ vault, keys, node: 'consortium', slot: `run-${++slot}` },
-        ...{ compression: 'zstd', blocksPerFile: 5 },
+        vault,
+        keys,
+        node: 'consortium',
+        slot: `run-${++slot}`,
+        compression: 'zstd',
+        blocksPerFile: 5,
       });
     const backUp = async () => {
       try {
@@ -52,7 +56,8 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
 
       await network.nodes[2]?.stop();
       await expect(run()).rejects.toMatchObject({
-        ...{ name: 'ConsensusStalled', message: expect.stringContaining('signer-2') },
+        name: 'ConsensusStalled',
+        message: expect.stringContaining('signer-2'),
       });
       await network.restart(2);
       let healed: number | undefined;
@@ -66,7 +71,12 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
       }
       expect(healed).toBeGreaterThan(sealed.at(-1) ?? 0);
 
-      const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+      const report = await verifyVault({
+        vault,
+        publicKeys: [keys.publicKey],
+        protocolNamed: getProtocol,
+        depth: 'bytes',
+      });
       expect(report.status).toBe('proven');
       const records = getCanonicalRecords(await readHistory(vault, 'consortium'));
       expect(records.reduce((sum, { transactions }) => sum + transactions, 0)).toBeGreaterThan(0);

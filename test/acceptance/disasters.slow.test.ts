@@ -184,7 +184,8 @@ nodes:
       await happens();
 
       const planning = spawn(process.execPath, [PROGRAM, 'restore', 'plan', '--lost', ...lost, '--json'], {
-        ...{ cwd: folder, env },
+        cwd: folder,
+        env,
       });
       const planned = await ended(planning);
       expect(planned).toMatchObject({ status: 0, json: { code: 'PLANNED' } });

@@ -9,13 +9,18 @@ import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { bundleDumpTask } from '../../lib/bundle-step.ts';
-import { createKmsEncryption, createKmsUnwrapper, createEnvelopeDecryption } from '../../src/aws/kms-envelope.ts';
+import { createEnvelopeDecryption, createKmsEncryption, createKmsUnwrapper } from '../../src/aws/kms-envelope.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
 import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
-import { createFinishedCaptureTracker, type LambdaSource, type Store, createLambdaSource } from '../../src/aws/sets/lambda-captures.ts';
+import {
+  createFinishedCaptureTracker,
+  createLambdaSource,
+  type LambdaSource,
+  type Store,
+} from '../../src/aws/sets/lambda-captures.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { Instant, NetworkName, NodeName } from '../../src/core/names.ts';
@@ -71,15 +76,17 @@ describeWithPostgres('the program of the dump task', () => {
     const program = spawn(process.execPath, [join(folder, 'index.mjs')], {
       cwd: tmpdir(),
       env: {
-        ...{ PATH: process.env['PATH'], AWS_REGION: region, AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' },
-        ...{ AWS_ENDPOINT_URL_S3: s3.endpoint, AWS_ENDPOINT_URL: aws.origin },
-        ...{
-          VAULT_BUCKET: 'vault',
-          VAULT_PREFIX: 'acme',
-          VAULT_ACCOUNT: OWNER,
-          VAULT_LOCK,
-          ENVELOPE_KEY: 'alias/envelope',
-        },
+        PATH: process.env['PATH'],
+        AWS_REGION: region,
+        AWS_ACCESS_KEY_ID: 'a',
+        AWS_SECRET_ACCESS_KEY: 'b',
+        AWS_ENDPOINT_URL_S3: s3.endpoint,
+        AWS_ENDPOINT_URL: aws.origin,
+        VAULT_BUCKET: 'vault',
+        VAULT_PREFIX: 'acme',
+        VAULT_ACCOUNT: OWNER,
+        VAULT_LOCK,
+        ENVELOPE_KEY: 'alias/envelope',
         ...environment,
       },
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -116,8 +123,16 @@ describeWithPostgres('the program of the dump task', () => {
   });
 
   const orderAt = (slot: string, changes: object = {}) => ({
-    ...{ network: 'acme', node: 'validator-1', slot, fence: 1, component: 'participant', role: 'participant' },
-    ...{ protocol: 'splice', source: { urlSecretArn: `${SECRETS}participant` }, heartbeatSeconds: 1, ...changes },
+    network: 'acme',
+    node: 'validator-1',
+    slot,
+    fence: 1,
+    component: 'participant',
+    role: 'participant',
+    protocol: 'splice',
+    source: { urlSecretArn: `${SECRETS}participant` },
+    heartbeatSeconds: 1,
+    ...changes,
   });
   type Order = ReturnType<typeof orderAt>;
   const resultOf = (order: Order) => readResult(vault, order as never);
@@ -263,8 +278,14 @@ describeWithPostgres('the program of the dump task', () => {
     }));
     const run = (slot: string) =>
       Run.parse({
-        ...{ network: 'acme', node: 'validator-1', protocol: 'splice', slot, reason: 'manual', components },
-        ...{ pollSeconds: 0, maxSpreadSeconds: 3600 },
+        network: 'acme',
+        node: 'validator-1',
+        protocol: 'splice',
+        slot,
+        reason: 'manual',
+        components,
+        pollSeconds: 0,
+        maxSpreadSeconds: 3600,
       });
     let identities: LambdaSource;
     let stop: (() => Promise<void>)[] = [];
@@ -291,12 +312,18 @@ describeWithPostgres('the program of the dump task', () => {
       const encryption = createKmsEncryption(clients.kms, 'alias/envelope');
       const place = { cluster: 'dumps', taskDefinition: 'dump:1', subnets: ['subnet-1'], securityGroups: ['sg-1'] };
       const captures = createDeployedCaptures({
-        ends: { identities: createFinishedCaptureTracker(), dump: createDumpTracker({ vault, ecs: clients.ecs, clock }) },
+        ends: {
+          identities: createFinishedCaptureTracker(),
+          dump: createDumpTracker({ vault, ecs: clients.ecs, clock }),
+        },
         sourceOf: (_node, component) => {
           const secret = databases[component];
           if (secret === undefined) return createLambdaSource(identities, { vault, encryption });
           const database = { urlSecretArn: `${SECRETS}${secret}` };
-          return createDumpTaskSource({ at: secret, database, place }, { ecs: clients.ecs, clock, heartbeatSeconds: 1 });
+          return createDumpTaskSource(
+            { at: secret, database, place },
+            { ecs: clients.ecs, clock, heartbeatSeconds: 1 },
+          );
         },
       });
       const everything = {
@@ -314,7 +341,10 @@ describeWithPostgres('the program of the dump task', () => {
       expect(state).toMatchObject({ sealManifest: { verdict: 'proven' } });
       const decrypt = createEnvelopeDecryption(createKmsUnwrapper(clients.kms));
       const { sets } = await verifyVault({
-        ...{ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const },
+        vault,
+        publicKeys: [keys.publicKey],
+        protocolNamed: getProtocol,
+        depth: 'bytes' as const,
         deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt }),
       });
       expect(sets).toMatchObject([{ status: 'proven', findings: [] }]);

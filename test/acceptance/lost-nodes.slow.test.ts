@@ -99,8 +99,10 @@ nodes:
     expect(JSON.stringify(planned.json)).toContain('found a new synchronizer');
     for (const node of ['sync', 'bank']) await backup(node);
     expect(await disaster(['bank/participant'], ['participant'])).toEqual({
-      ...{ 'sync/mediator': 'stay', 'sync/sequencer': 'stay' },
-      ...{ 'bank/app': 'bank/2', 'bank/participant': 'bank/2' },
+      'sync/mediator': 'stay',
+      'sync/sequencer': 'stay',
+      'bank/app': 'bank/2',
+      'bank/participant': 'bank/2',
     });
   });
 
@@ -109,8 +111,10 @@ nodes:
     await backup('bank');
     // It is damaged, and still there.
     expect(await disaster(['sync/sequencer'], [])).toEqual({
-      ...{ 'sync/mediator': 'sync/2', 'sync/sequencer': 'sync/2' },
-      ...{ 'bank/app': 'bank/2', 'bank/participant': 'bank/2' },
+      'sync/mediator': 'sync/2',
+      'sync/sequencer': 'sync/2',
+      'bank/app': 'bank/2',
+      'bank/participant': 'bank/2',
     });
   });
 
@@ -118,7 +122,9 @@ nodes:
     expect(kept).toHaveLength(4);
     expect(await cli('restore', 'remove', ...kept)).toMatchObject({ exit: 0 });
     expect(await disaster(['bank'], ['app', 'participant'])).toMatchObject({
-      ...{ 'sync/sequencer': 'stay', 'bank/app': 'bank/2', 'bank/participant': 'bank/2' },
+      'sync/sequencer': 'stay',
+      'bank/app': 'bank/2',
+      'bank/participant': 'bank/2',
     });
   });
 
@@ -145,7 +151,8 @@ nodes:
     expect(undone).toMatchObject({ exit: 0, json: { code: 'UNDONE', forks: [expect.stringContaining('ahead of')] } });
     expect(await network.forks()).not.toEqual([]);
     expect(await cli('restore', 'apply', 'alone.json', '--fenced', '--undo')).toMatchObject({
-      ...{ exit: 0, json: { code: 'UNDONE', forks: [] } },
+      exit: 0,
+      json: { code: 'UNDONE', forks: [] },
     });
     expect(await network.forks()).toEqual([]);
     for (const file of ['older.json', 'alone.json']) {
@@ -164,8 +171,10 @@ nodes:
     await backup('sync');
     await backup('bank');
     expect(await disaster(['sync', 'bank'], ['app', 'participant', 'mediator', 'sequencer'])).toEqual({
-      ...{ 'sync/mediator': 'sync/4', 'sync/sequencer': 'sync/4' },
-      ...{ 'bank/app': 'bank/5', 'bank/participant': 'bank/5' },
+      'sync/mediator': 'sync/4',
+      'sync/sequencer': 'sync/4',
+      'bank/app': 'bank/5',
+      'bank/participant': 'bank/5',
     });
   });
 
@@ -185,7 +194,10 @@ nodes:
     expect(planned.stdout).toMatch(/bank\/participant +survives, but goes back to bank\/5/);
     expect(planned.stdout).toMatch(/bank\/participant as it is: it is \d+\.\d+ s ahead of sync\/sequencer of sync\/4/);
     expect((await readdir(join(folder, 'plans'))).toSorted()).toEqual([
-      ...['bank-5.json', 'network.json', 'runbook.md', 'sync-4.json'],
+      'bank-5.json',
+      'network.json',
+      'runbook.md',
+      'sync-4.json',
     ]);
     const runbook = await readFile(join(folder, 'plans/runbook.md'), 'utf8');
     expect(runbook).toContain('ledgerhold restore apply plans/bank-5.json --fenced');

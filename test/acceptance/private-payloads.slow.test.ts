@@ -43,13 +43,20 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
 
   const dump = async (vault: MemoryVault, slot: string): Promise<readonly Artifact[]> => {
     const order = {
-      ...{ network: NetworkName.parse('acme'), node: CHAIN_NODE, protocol: 'tessera', slot: Slot.parse(slot) },
-      ...{ fence: Fence.parse(1), component: ComponentName.parse('tessera'), role: 'tessera' },
+      network: NetworkName.parse('acme'),
+      node: CHAIN_NODE,
+      protocol: 'tessera',
+      slot: Slot.parse(slot),
+      fence: Fence.parse(1),
+      component: ComponentName.parse('tessera'),
+      role: 'tessera',
       prefix: getRunPrefix(CHAIN_NODE, slot, 1),
     };
     const ports = { vault, encryption: noEncryption, clock: { now: () => new Date() }, env: process.env };
     const database = {
-      ...{ source: { url: server.url('postgres') }, protocol: tessera, registered: undefined },
+      source: { url: server.url('postgres') },
+      protocol: tessera,
+      registered: undefined,
       bytesPerSecond: undefined,
     };
     const watch = { signal: AbortSignal.any([]), progress: () => {} };
@@ -92,7 +99,8 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     try {
       await load.until(20);
       const artifacts = await order({ slot, vault, history, load });
-      const [named, held] = [await exported(history), await heldBy(vault, artifacts)];
+      const named = await exported(history);
+      const held = await heldBy(vault, artifacts);
       return { named: named.length, missing: named.filter((hash) => !held.has(hash)).length };
     } finally {
       await load.stop();

@@ -51,7 +51,12 @@ nodes:
       const slot = new Date(Date.UTC(2026, 0, 1, hour)).toISOString().replace('.000', '');
       await backupInProcess({ ...world, vault, protocol }, slot);
     }
-    const { sets } = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+    const { sets } = await verifyVault({
+      vault,
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes',
+    });
     return sets.map(({ status, findings }) => [status, ...findings.map(({ code }) => code)]);
   }
 

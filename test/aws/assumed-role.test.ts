@@ -13,7 +13,10 @@ const GIVEN = { AccessKeyId: 'id', SecretAccessKey: 'key', SessionToken: 'token'
 test('the role is assumed for an hour, and its credentials say when they end', async () => {
   sts.on(AssumeRoleCommand).resolves({ Credentials: GIVEN });
   expect(await assume()).toEqual({
-    ...{ accessKeyId: 'id', secretAccessKey: 'key', sessionToken: 'token', expiration: Expiration },
+    accessKeyId: 'id',
+    secretAccessKey: 'key',
+    sessionToken: 'token',
+    expiration: Expiration,
   });
   expect(sts.call(0).args[0].input).toEqual({ RoleArn: ROLE, RoleSessionName: 'session', DurationSeconds: 3600 });
 });

@@ -3,7 +3,7 @@ import { run as planWaves } from '../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../lambdas/start-capture/run.ts';
 import { openExecutions } from '../../src/aws/executions.ts';
 import { getBackupMachineName } from '../../src/core/deployed-names.ts';
-import { type Executions, buildExecutionName, isExecution } from '../../src/core/executions.ts';
+import { buildExecutionName, type Executions, isExecution } from '../../src/core/executions.ts';
 import { Fence } from '../../src/core/names.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
@@ -14,7 +14,9 @@ import { backupToy, newKeys, toyRun } from '../support/sets/toy-sets.ts';
 async function opened(): Promise<FakeStepFunctions & { readonly executions: never } & { readonly ours: Executions }> {
   const fake = await fakeStepFunctions(MACHINE);
   const ours = openExecutions(DEPLOYMENT, getBackupMachineName('toy-net'), {
-    ...{ maxAttempts: 3, endpoint: fake.endpoint, credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } },
+    maxAttempts: 3,
+    endpoint: fake.endpoint,
+    credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
   });
   return Object.assign(fake, { ours }) as never;
 }
@@ -59,15 +61,16 @@ describe('executions', () => {
 
   test('are described as they ended, and one that is not there is absent', async () => {
     await using fake = await opened();
-    const [good, bad, aborted] = [
-      ...[await fake.ours.start('a', {}), await fake.ours.start('b', {}), await fake.ours.start('c', {})],
-    ];
+    const good = await fake.ours.start('a', {});
+    const bad = await fake.ours.start('b', {});
+    const aborted = await fake.ours.start('c', {});
     byName(fake, String(good)).succeed({ done: true });
     byName(fake, String(bad)).fail('OrderViolated', '{"errorMessage":"reversed"}');
     byName(fake, String(aborted)).end('ABORTED');
     expect(await fake.ours.describe(String(good))).toMatchObject({ status: 'succeeded', output: { done: true } });
     expect(await fake.ours.describe(String(bad))).toMatchObject({
-      ...{ status: 'failed', error: { name: 'OrderViolated', cause: '{"errorMessage":"reversed"}' } },
+      status: 'failed',
+      error: { name: 'OrderViolated', cause: '{"errorMessage":"reversed"}' },
     });
     expect(await fake.ours.describe(String(aborted))).toMatchObject({ status: 'aborted' });
     expect(await fake.ours.describe(`${String(good)}x`)).toBeUndefined();
@@ -78,7 +81,8 @@ describe('executions', () => {
     const id = await fake.ours.start('a', {});
     byName(fake, id).end('SOMETHING_NEW');
     expect(await failureOf(fake.ours.describe(id))).toMatchObject({
-      ...{ name: 'StepFunctionsUnavailable', message: expect.stringContaining('SOMETHING_NEW') },
+      name: 'StepFunctionsUnavailable',
+      message: expect.stringContaining('SOMETHING_NEW'),
     });
   });
 
@@ -100,7 +104,9 @@ describe('executions', () => {
     const all = await fake.ours.listEnteredStates(id, 0, 1000);
     expect(all.map(({ event }) => event)).toEqual(Array.from({ length: 252 }, (_, n) => n + 2));
     expect(all[1]).toMatchObject({ state: 'Poll the capture', component: 'app' });
-    expect(await fake.ours.listEnteredStates(id, 0, 1)).toMatchObject([{ state: 'Seal the set', component: undefined }]);
+    expect(await fake.ours.listEnteredStates(id, 0, 1)).toMatchObject([
+      { state: 'Seal the set', component: undefined },
+    ]);
     expect(await fake.ours.listEnteredStates(id, 252, 1000)).toHaveLength(1);
     expect(await fake.ours.listEnteredStates(id, 253, 1000)).toEqual([]);
     expect(await fake.ours.listEnteredStates(`${id}-just-begun`, 0, 1000)).toEqual([]);
@@ -169,7 +175,8 @@ describe('a redrive', () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     expect(await failureOf(fake.ours.redrive(id))).toMatchObject({
-      ...{ name: 'StepFunctionsRefused', message: expect.stringContaining('ExecutionNotRedrivable') },
+      name: 'StepFunctionsRefused',
+      message: expect.stringContaining('ExecutionNotRedrivable'),
     });
   });
 });

@@ -16,7 +16,12 @@ import {
 } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { EnvelopeDamaged, createKmsEncryption, createKmsUnwrapper, createEnvelopeDecryption } from '../../src/aws/kms-envelope.ts';
+import {
+  createEnvelopeDecryption,
+  createKmsEncryption,
+  createKmsUnwrapper,
+  EnvelopeDamaged,
+} from '../../src/aws/kms-envelope.ts';
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
@@ -80,7 +85,9 @@ describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])('gives back %i bytes, and forgets the data keys', async (size) => {
     const { client, given } = fakeKms();
     const sealed = await seal(client, sample(size));
-    const opened = await collect(createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(cut(sealed, 777)));
+    const opened = await collect(
+      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(cut(sealed, 777)),
+    );
     expect(opened.equals(sample(size))).toBe(true);
     expect(given.map((key) => key.every((byte) => byte === 0))).toEqual([true, true]);
   });
@@ -109,7 +116,8 @@ describe('createKmsEncryption', () => {
 
   test('asks KMS with the context, and makes a data key for each file', async () => {
     const { client, mock } = fakeKms();
-    const [one, two] = [await seal(client, sample(9)), await seal(client, sample(9))];
+    const one = await seal(client, sample(9));
+    const two = await seal(client, sample(9));
     expect(one.subarray(-25).equals(two.subarray(-25))).toBe(false);
     const calls = mock.commandCalls(GenerateDataKeyCommand).map(({ args }) => args[0].input);
     expect(calls).toEqual(Array(2).fill({ KeyId: ARN, KeySpec: 'AES_256', EncryptionContext: CONTEXT }));
@@ -140,11 +148,15 @@ describe('createKmsEncryption', () => {
       [part(0), part(0), part(1), part(2)],
     ];
     for (const parts of [...wrong, [part(0), part(2)], [part(0), part(1), part(2), part(2)]]) {
-      const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(Buffer.concat([start, ...parts]), 9999)));
+      const opened = collect(
+        createEnvelopeDecryption(createKmsUnwrapper(client))(cut(Buffer.concat([start, ...parts]), 9999)),
+      );
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
     for (const length of [0, 10, 26, head - 1, sealed.length - 1]) {
-      const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(sealed.subarray(0, length), 9999)));
+      const opened = collect(
+        createEnvelopeDecryption(createKmsUnwrapper(client))(cut(sealed.subarray(0, length), 9999)),
+      );
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
   });
@@ -152,7 +164,9 @@ describe('createKmsEncryption', () => {
   test('a file of another node is told before its key is asked for', async () => {
     const { client, mock } = fakeKms();
     const sealed = await seal(client, sample(9));
-    const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-2' })(cut(sealed, 100)));
+    const opened = collect(
+      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-2' })(cut(sealed, 100)),
+    );
     await expect(opened).rejects.toThrow("it was made for node 'validator-1'");
     expect(mock.commandCalls(DecryptCommand)).toHaveLength(0);
   });

@@ -33,7 +33,10 @@ describe('readSecretValue', () => {
   test('that is refused tells that a key of one’s own has to be opened too', async () => {
     const message = 'Access to KMS is not allowed';
     const refused = new SecretsManagerServiceException({
-      ...{ name: 'AccessDeniedException', $fault: 'client', message, $metadata: {} },
+      name: 'AccessDeniedException',
+      $fault: 'client',
+      message,
+      $metadata: {},
     });
     mock.on(GetSecretValueCommand).rejects(refused);
     await expect(readSecretValue('sealed', client)).rejects.toMatchObject({

@@ -3,7 +3,12 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { findRetainedResources, findRetainedSecondVault, findRetainedSecrets, isDeployed } from '../../src/aws/retained.ts';
+import {
+  findRetainedResources,
+  findRetainedSecondVault,
+  findRetainedSecrets,
+  isDeployed,
+} from '../../src/aws/retained.ts';
 
 const keyNumber = (n: number) => `arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-00000000000${n}`;
 const SECRET = { Name: 'ledgerhold/acme/validator-1/identities', ARN: 'arn:secret', KmsKeyId: keyNumber(4) };
@@ -58,7 +63,10 @@ test('finds a vault whose other keys were lost with their Region', async () => {
 });
 
 test('finds the key of a second vault whose stack is gone, and nothing where there is no bucket', async () => {
-  expect(await findRetainedSecondVault(clientsWith({}), 'alias/second')).toEqual({ key: keyNumber(1), accessLogs: 'acme-logs' });
+  expect(await findRetainedSecondVault(clientsWith({}), 'alias/second')).toEqual({
+    key: keyNumber(1),
+    accessLogs: 'acme-logs',
+  });
   const missing = Object.assign(new Error('none'), { name: 'NoSuchBucket', $metadata: { httpStatusCode: 404 } });
   const GetBucketEncryptionCommand = () => {
     throw missing;

@@ -16,7 +16,8 @@ test.each([
   execFileSync('mkfifo', [config]);
   const began = performance.now();
   const ended = runCli(['status'], {
-    ...{ cwd, env: {} },
+    cwd,
+    env: {},
     onStart: (send) => {
       send('SIGINT');
       send('SIGINT');

@@ -84,7 +84,14 @@ describe('keys rotate', () => {
   test('writes an endorsement that openssl accepts', async () => {
     const { from, to } = (await cli('keys', 'rotate')).json() as { from: string; to: string };
     const at = (key: string) => join(cwd, 'vault', key);
-    const args = ['dgst', '-sha256', '-verify', at(getPublicKeyKey(from)), '-signature', at(getEndorsementKey(to, from))];
+    const args = [
+      'dgst',
+      '-sha256',
+      '-verify',
+      at(getPublicKeyKey(from)),
+      '-signature',
+      at(getEndorsementKey(to, from)),
+    ];
     const { stdout } = await promisify(execFile)('openssl', [...args, at(getPublicKeyKey(to))]);
     expect(stdout).toContain('Verified OK');
   });
@@ -108,7 +115,8 @@ describe('keys rotate', () => {
 test('who can write to the vault makes no key that anybody trusts', async () => {
   const thief = newKeys();
   await seal(thief, SECOND);
-  const [own, theirs] = [await old.signer.fingerprint(), await thief.signer.fingerprint()];
+  const own = await old.signer.fingerprint();
+  const theirs = await thief.signer.fingerprint();
   // Signed by the thief under our name, and by the thief under its own.
   const forged = await thief.signer.sign(Buffer.from(thief.publicKey));
   await vault().putOnce(getEndorsementKey(theirs, own), forged);
@@ -143,7 +151,8 @@ describe('a signing key that was lost', () => {
     const choose = (...publicKeys: string[]) =>
       chooseFrom('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
     await expect(choose(next.publicKey)).rejects.toMatchObject({
-      ...{ name: 'SignerUnknown', remedy: expect.stringContaining('--public-key EARLIER NEWER') },
+      name: 'SignerUnknown',
+      remedy: expect.stringContaining('--public-key EARLIER NEWER'),
     });
     expect((await choose(next.publicKey, old.publicKey)).chosen.id).toBe('toy-1/1');
   });

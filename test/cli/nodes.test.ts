@@ -3,8 +3,14 @@ import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { SecretMissing } from '../../src/config/secrets.ts';
 import { refuseSnapshots, snapshotCall, snapshotSources } from '../../src/features/backup/snapshot-sources.ts';
-import { type LoadedConfig, NotSupportedYet, getNode, selectNodes, UnknownNode } from '../../src/features/shared/config.ts';
-import { prepareNode, buildRun, parseSlot } from '../../src/features/shared/nodes.ts';
+import {
+  getNode,
+  type LoadedConfig,
+  NotSupportedYet,
+  selectNodes,
+  UnknownNode,
+} from '../../src/features/shared/config.ts';
+import { buildRun, parseSlot, prepareNode } from '../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
@@ -12,7 +18,13 @@ const example = (name: string) =>
 function loaded(text: string, env: Record<string, string> = {}): LoadedConfig {
   const nothing = () => Promise.reject(new Error('not expected'));
   const secrets = { env, readFile: nothing, secretsManager: nothing };
-  return { configFile: 'c.yaml', configText: text, config: parseConfig('c.yaml', text), path: (path) => `/etc/${path}`, secrets };
+  return {
+    configFile: 'c.yaml',
+    configText: text,
+    config: parseConfig('c.yaml', text),
+    path: (path) => `/etc/${path}`,
+    secrets,
+  };
 }
 
 const synchronizer = example('canton-synchronizer');

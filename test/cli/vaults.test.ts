@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { UsageError } from '../../src/features/shared/usage-error.ts';
-import { parseVaultLocation, openWritableVault } from '../../src/features/shared/vaults.ts';
+import { openWritableVault, parseVaultLocation } from '../../src/features/shared/vaults.ts';
 import { FORMAT_KEY } from '../../src/vault/layout.ts';
 import { failureOf } from '../support/said.ts';
 import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';

@@ -41,7 +41,8 @@ describe('a member that comes again', () => {
     expect(first).toMatchObject({ exit: 0 });
     expect(first.json()).toMatchObject({ code: 'PROVEN', remembered: { file: join(cwd, 'seen.json'), written: true } });
     expect(JSON.parse(await memory())).toMatchObject({
-      ...{ format: 'ledgerhold/seen/1', network: 'acme' },
+      format: 'ledgerhold/seen/1',
+      network: 'acme',
       chains: [{ kind: 'chain', node: 'consortium', seals: [{ seq: 1 }, { seq: 2 }] }],
     });
     await member('bank-a');

@@ -3,7 +3,10 @@ import { getDrilledNodes } from '../../src/config/drilled-nodes.ts';
 import { Config } from '../../src/config/schema.ts';
 
 const node = (name: string, source: object, more: object = {}) => ({
-  ...{ name, protocol: 'canton', components: { participant: source }, ...more },
+  name,
+  protocol: 'canton',
+  components: { participant: source },
+  ...more,
 });
 const postgres = { url: 'postgres://db.example.com/participant' };
 const vpc = {
@@ -16,7 +19,10 @@ const vpc = {
 const drilled = (drills: object) =>
   getDrilledNodes(
     Config.parse({
-      ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
+      network: 'acme',
+      vault: { folder: 'v' },
+      encryption: 'none',
+      signing: { kms: 'k' },
       aws: { account: '111111111111', region: 'eu-central-1', drills: { every: '30 days', ...drills } },
       nodes: [
         node('in-rds', { rds: 'p' }),

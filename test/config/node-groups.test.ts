@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { groupNodes } from '../../src/config/node-groups.ts';
 import { Config } from '../../src/config/schema.ts';
-import { ENVIRONMENT_LIMIT, computeCaptureEnvironmentBytes } from '../../src/core/snapshots/capture-environment.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/snapshots/capture-environment.ts';
 
 const vpc = (digit: string) => ({
   id: `vpc-${digit.repeat(8)}`,
@@ -15,7 +15,9 @@ function node(name: string, place?: ReturnType<typeof vpc>, count = 3) {
     { role: 'mediator', rds: `${name}-m${n}` },
   ]);
   return {
-    ...{ name, protocol: 'canton', ...(place && { vpc: place }) },
+    name,
+    protocol: 'canton',
+    ...(place && { vpc: place }),
     components: { participant: { rds: `${name}-participant` }, ...Object.fromEntries(others) },
   };
 }

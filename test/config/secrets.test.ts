@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readSecret, SecretMissing, type SecretSources, omitSecretVariables } from '../../src/config/secrets.ts';
+import { omitSecretVariables, readSecret, SecretMissing, type SecretSources } from '../../src/config/secrets.ts';
 
 const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
   env: { SET: 'from the environment', EMPTY: '' },

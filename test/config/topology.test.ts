@@ -78,7 +78,10 @@ test.each([
     ['app: compared with every participant (p-1, p-2), which can refuse good sets. Write `reads: NAME`.'],
   ],
   ['app: { rds: a }', ['app: no participant is in this node, so no set can verify that they are consistent.']],
-  ['cantonbft: { rds: a }', ['cantonbft: no sequencer is in this node, so no set can verify that they are consistent.']],
+  [
+    'cantonbft: { rds: a }',
+    ['cantonbft: no sequencer is in this node, so no set can verify that they are consistent.'],
+  ],
 ])('%s: the warnings say what no set can prove', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');

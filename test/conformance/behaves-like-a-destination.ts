@@ -33,7 +33,10 @@ const noise = (size: number): Buffer =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));
 
 const itemOf = (key: string, bytes: Uint8Array): Deliverable => ({
-  ...{ key, size: bytes.length, sha256: sha256(bytes), kind: 'file' },
+  key,
+  size: bytes.length,
+  sha256: sha256(bytes),
+  kind: 'file',
 });
 
 async function* chunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8Array> {

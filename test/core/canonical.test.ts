@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes, serializeCanonicalJson } from '../../src/core/canonical.ts';
+import { serializeCanonicalJson, toCanonicalBytes } from '../../src/core/canonical.ts';
 
 describe('toCanonicalBytes', () => {
   test('sorts keys and leaves no white space', () => {

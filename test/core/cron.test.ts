@@ -1,10 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createCalendar } from '../../src/core/calendar.ts';
-import { type Cron, toCron, findLastCronStart, buildDailyCron } from '../../src/core/cron.ts';
+import { buildDailyCron, type Cron, findLastCronStart, toCron } from '../../src/core/cron.ts';
 import { createSchedule } from '../../src/core/schedule.ts';
 
-const [MINUTE, HOUR, DAY] = [60_000, 3600, 86_400];
+const MINUTE = 60_000;
+const HOUR = 3600;
+const DAY = 86_400;
 
 /** What EventBridge's documentation says of these fields, in UTC: every instant from `from` until before `to`. */
 function firings({ minute, hour, weekDay }: Cron, from: Date, to: Date): string[] {
@@ -56,7 +58,12 @@ describe('a cron', () => {
   });
 
   test('runs a chain one to four times a day, from midnight on', () => {
-    expect(([1, 2, 3, 4] as const).map((times) => buildDailyCron(times).hour)).toEqual(['0', '0,12', '0,8,16', '0,6,12,18']);
+    expect(([1, 2, 3, 4] as const).map((times) => buildDailyCron(times).hour)).toEqual([
+      '0',
+      '0,12',
+      '0,8,16',
+      '0,6,12,18',
+    ]);
   });
 });
 
@@ -102,7 +109,9 @@ describe('the newest start', () => {
 
   test('is of the day before where the clocks leave midnight out, and of the week’s Monday', () => {
     // In Beirut, 27 March 2022 began at 01:00.
-    expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe('2022-03-25T22:00:00.000Z');
+    expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe(
+      '2022-03-25T22:00:00.000Z',
+    );
     const week = findLastCronStart(7 * DAY, 'Europe/Zurich', new Date('2026-11-29T22:00Z'));
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });

@@ -2,6 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { ALARMS } from '../../src/core/alarms/alarms.ts';
 import {
+  buildSnapshotCopyId,
+  buildSnapshotId,
+  buildSnapshotName,
   getAlarmName,
   getBackupMachineName,
   getChainMachineName,
@@ -13,11 +16,8 @@ import {
   getSecondStackName,
   getSecondVaultKeyAlias,
   getSecondVaultRoleName,
-  buildSnapshotCopyId,
   getSnapshotCopyPattern,
-  buildSnapshotId,
   getSnapshotKeeperRoleName,
-  buildSnapshotName,
   getSnapshotPrefix,
   getStackName,
 } from '../../src/core/deployed-names.ts';
@@ -105,7 +105,9 @@ describe('two things that are deployed never have one name', () => {
     const fence = fc.integer({ min: 1, max: 2 }).map((n) => Fence.parse(n));
     const digest = fc.constantFrom('a', 'b').map((text) => sha256(new TextEncoder().encode(text)));
     haveNamesOfTheirOwn(
-      called('attempt', fc.record({ network, node, component, slot, fence }), (order) => buildSnapshotId(order, sha256)),
+      called('attempt', fc.record({ network, node, component, slot, fence }), (order) =>
+        buildSnapshotId(order, sha256),
+      ),
       called('copy', fc.tuple(network, digest), (parts) => buildSnapshotCopyId(...parts)),
     );
   });
@@ -164,7 +166,8 @@ describe('a grant over the snapshots', () => {
 });
 
 test('the longest names of a config make names that each service takes', () => {
-  const [longNetwork, longNode] = [NetworkName.parse('n'.repeat(40)), NodeName.parse('o'.repeat(24))];
+  const longNetwork = NetworkName.parse('n'.repeat(40));
+  const longNode = NodeName.parse('o'.repeat(24));
   const longComponent = ComponentName.parse('c'.repeat(24));
   expect(getStackName(longNetwork, { chain: longNode })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
   expect(getStackName(longNetwork, { group: 1000 })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { DEFAULT_LOCK, getLockDays } from '../../src/core/object-lock.ts';
 import {
-  getDrillKey,
   FORMAT_KEY,
+  getDrillKey,
   getLeaseKey,
   getManifestKey,
   getPublicKeyKey,

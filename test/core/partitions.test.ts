@@ -1,28 +1,22 @@
 import { describe, expect, test } from '@jest/globals';
 import { validateBucketClaim } from '../../src/core/members/bucket-names.ts';
-import { buildMemberKeyPolicy, buildMemberBucketPolicy } from '../../src/core/members/policy.ts';
+import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '../../src/core/members/policy.ts';
 import { buildMemberCloudFormation } from '../../src/core/members/template.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { KEY_ARN, parseArnPartition, getRegionPartition } from '../../src/core/partitions.ts';
+import { getRegionPartition, KEY_ARN, parseArnPartition } from '../../src/core/partitions.ts';
 
 /** `regionRegex` of each partition in the AWS SDK, by an example. */
 test.each([
-  ...[
-    ['eu-central-1', 'aws'],
-    ['ap-southeast-5', 'aws'],
-    ['mx-central-1', 'aws'],
-    ['il-central-1', 'aws'],
-  ],
-  ...[
-    ['cn-north-1', 'aws-cn'],
-    ['us-gov-west-1', 'aws-us-gov'],
-    ['eusc-de-east-1', 'aws-eusc'],
-  ],
-  ...[
-    ['us-iso-east-1', 'aws-iso'],
-    ['us-isob-east-1', 'aws-iso-b'],
-    ['eu-isoe-west-1', 'aws-iso-e'],
-  ],
+  ['eu-central-1', 'aws'],
+  ['ap-southeast-5', 'aws'],
+  ['mx-central-1', 'aws'],
+  ['il-central-1', 'aws'],
+  ['cn-north-1', 'aws-cn'],
+  ['us-gov-west-1', 'aws-us-gov'],
+  ['eusc-de-east-1', 'aws-eusc'],
+  ['us-iso-east-1', 'aws-iso'],
+  ['us-isob-east-1', 'aws-iso-b'],
+  ['eu-isoe-west-1', 'aws-iso-e'],
 ])('%s is in %s', (region, partition) => {
   expect(getRegionPartition(region)).toBe(partition);
   expect(parseArnPartition(`arn:${partition}:s3:::a`)).toBe(partition);

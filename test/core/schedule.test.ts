@@ -77,7 +77,8 @@ describe('a schedule', () => {
       fc.property(zone, every, at, (timeZone, seconds, time) => {
         const { last, next } = createSchedule(seconds, timeZone);
         const now = new Date(time);
-        const [before, after] = [last(now), next(now)];
+        const before = last(now);
+        const after = next(now);
         expect(before.getTime()).toBeLessThanOrEqual(time);
         expect(after.getTime()).toBeGreaterThan(time);
         expect(next(before)).toEqual(after);

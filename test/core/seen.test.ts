@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
 import {
+  buildSeenRecord,
   compareManifestLogs,
+  type ManifestLog,
   mergeSeenRecords,
-  verifyNoFork,
-  verifyNoRollbackOrFork,
   SEALS_REMEMBERED,
   type Seal,
   Seen,
-  buildSeenRecord,
-  type ManifestLog,
+  verifyNoFork,
+  verifyNoRollbackOrFork,
 } from '../../src/core/seen.ts';
 
 const acme = NetworkName.parse('acme');
@@ -19,9 +19,14 @@ const digest = (seq: number, story: number): Sha256 => Sha256.parse(`${story}${S
 /** Manifests `from` to `to`; from number `turn` on of another story. */
 const seals = (to: number, { from = 1, turn = Number.POSITIVE_INFINITY } = {}): Seal[] =>
   Array.from({ length: to - from + 1 }, (_, n) => from + n).map((seq) => ({
-    ...{ seq: Seq.parse(seq), sha256: digest(seq, seq >= turn ? 2 : 1) },
+    seq: Seq.parse(seq),
+    sha256: digest(seq, seq >= turn ? 2 : 1),
   }));
-const trail = (of: Seal[], node = 'consortium', kind: ManifestLog['kind'] = 'chain'): ManifestLog => ({ kind, node, seals: of });
+const trail = (of: Seal[], node = 'consortium', kind: ManifestLog['kind'] = 'chain'): ManifestLog => ({
+  kind,
+  node,
+  seals: of,
+});
 const seen = (...trails: ManifestLog[]): Seen => buildSeenRecord(acme, trails, at(1));
 const codes = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
 
@@ -30,7 +35,8 @@ describe('a visit', () => {
   const sets = trail(seals(2), 'toy-1', 'sets');
 
   test('finds nothing in a history that is as it was, or has grown', () => {
-    for (const now of [5, 6, 500]) expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
+    for (const now of [5, 6, 500])
+      expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
 
   test('finds a history that is shorter, and one that is gone', () => {
@@ -38,7 +44,10 @@ describe('a visit', () => {
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
     expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);
     expect(verifyNoRollbackOrFork(before, 'acme', [sets])[0]?.text).toContain('it has none');
-    expect(codes(verifyNoRollbackOrFork(before, undefined, []))).toEqual(['HISTORY_ROLLED_BACK', 'HISTORY_ROLLED_BACK']);
+    expect(codes(verifyNoRollbackOrFork(before, undefined, []))).toEqual([
+      'HISTORY_ROLLED_BACK',
+      'HISTORY_ROLLED_BACK',
+    ]);
   });
 
   test('finds another manifest at a number that was seen, also in a history that is longer now', () => {
@@ -61,7 +70,8 @@ describe('a visit', () => {
 
 describe('what is remembered', () => {
   test('never moves back, whichever of two visits ends last, and forgets no node', () => {
-    const [early, late] = [buildSeenRecord(acme, [trail(seals(3))], at(1)), buildSeenRecord(acme, [trail(seals(7))], at(2))];
+    const early = buildSeenRecord(acme, [trail(seals(3))], at(1));
+    const late = buildSeenRecord(acme, [trail(seals(7))], at(2));
     expect(mergeSeenRecords(late, early)).toEqual(late);
     expect(mergeSeenRecords(early, late)).toEqual(late);
     expect(mergeSeenRecords(undefined, late)).toEqual(late);

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { quoteShellPath, quoteShellArg } from '../../src/core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../src/core/shell-quote.ts';
 
 /** What a shell makes of the words, each ended by NUL. */
 const heard = (words: readonly string[]): string[] =>
@@ -10,8 +10,27 @@ const heard = (words: readonly string[]): string[] =>
     .slice(0, -1);
 
 const ODD = [
-  ...['', 'plan.json', 'my plan.json', "it's", '"', '$HOME `id` $(id)', '~/splice', '*', '#no', '!!', '=ls', '{a,b}'],
-  ...['two\nlines', 'ends\n\n', '\n', '100% \\n \\', "%s'\n%d", '\u001b[2J', 'a\u202eb', 'Zürich 東京', 'a;b&c|d>e'],
+  '',
+  'plan.json',
+  'my plan.json',
+  "it's",
+  '"',
+  '$HOME `id` $(id)',
+  '~/splice',
+  '*',
+  '#no',
+  '!!',
+  '=ls',
+  '{a,b}',
+  'two\nlines',
+  'ends\n\n',
+  '\n',
+  '100% \\n \\',
+  "%s'\n%d",
+  '\u001b[2J',
+  'a\u202eb',
+  'Zürich 東京',
+  'a;b&c|d>e',
 ];
 
 test('a shell makes of each word the text that it stands for', () => {

@@ -16,18 +16,20 @@ describe('a time that somebody typed', () => {
   });
 
   test.each([
-    ...[
-      '05/01/2027 10:00',
-      '2',
-      '',
-      'noon',
-      'validator-1/1',
-      '2026-1-2',
-      '21-11-2026',
-      '2026-11-21 08:00',
-      '2026-11-21T8:00',
-    ],
-    ...['2026-02-30', '2026-13-01', '2026-11-21T24:30', '2026-11-21T08:60', '0001-01-01x'],
+    '05/01/2027 10:00',
+    '2',
+    '',
+    'noon',
+    'validator-1/1',
+    '2026-1-2',
+    '21-11-2026',
+    '2026-11-21 08:00',
+    '2026-11-21T8:00',
+    '2026-02-30',
+    '2026-13-01',
+    '2026-11-21T24:30',
+    '2026-11-21T08:60',
+    '0001-01-01x',
   ])('"%s" is none', (text) => {
     expect(parseUserTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
   });
@@ -43,6 +45,8 @@ describe('a time that somebody typed', () => {
     expect(parseUserTime('2026-11-01T01:30:05', 'America/New_York')).toMatchObject({
       write: 'Write 2026-11-01T01:30:05-04:00, or for the second one 2026-11-01T01:30:05-05:00.',
     });
-    expect(parseUserTime('2026-10-25T02:30+01:00', 'Europe/Zurich')).toEqual({ instant: new Date('2026-10-25T01:30:00Z') });
+    expect(parseUserTime('2026-10-25T02:30+01:00', 'Europe/Zurich')).toEqual({
+      instant: new Date('2026-10-25T01:30:00Z'),
+    });
   });
 });

@@ -21,7 +21,8 @@ async function allows(action: string, resource: string, owner: string): Promise<
   const result = await runSimulation(
     {
       request: {
-        ...{ principal: buildDeliveryRoleArn({ network: 'acme', operatorAccount: US }), action },
+        principal: buildDeliveryRoleArn({ network: 'acme', operatorAccount: US }),
+        action,
         // Within one account the resource's own word would do: it is as if everything were another's.
         resource: { resource, accountId: ELSEWHERE },
         contextVariables: action.startsWith('s3:')
@@ -29,7 +30,8 @@ async function allows(action: string, resource: string, owner: string): Promise<
           : S3,
       },
       identityPolicies: [{ name: 'rights', policy: policyCalled('rights') }],
-      ...{ serviceControlPolicies: [], resourceControlPolicies: [] },
+      serviceControlPolicies: [],
+      resourceControlPolicies: [],
       resourcePolicy: {
         Version: '2012-10-17',
         Statement: [{ Effect: 'Allow', Action: '*', Resource: '*', Principal: '*' }],

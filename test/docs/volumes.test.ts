@@ -8,10 +8,8 @@ const policy: unknown = JSON.parse(/```json\n([^]*?)```/.exec(PAGE)?.[1] ?? '');
 
 const ACCOUNT = '111122223333';
 const AT = 'arn:aws:ec2:eu-central-1:';
-const [VOLUME, OTHER] = [
-  `${AT}${ACCOUNT}:volume/vol-0a1b2c3d4e5f67890`,
-  `${AT}${ACCOUNT}:volume/vol-0b1b2c3d4e5f67890`,
-];
+const VOLUME = `${AT}${ACCOUNT}:volume/vol-0a1b2c3d4e5f67890`;
+const OTHER = `${AT}${ACCOUNT}:volume/vol-0b1b2c3d4e5f67890`;
 const SNAPSHOT = `${AT}:snapshot/snap-0a1b2c3d4e5f67890`;
 
 async function isAllowed(action: string, resource: string, context: Record<string, string> = {}): Promise<boolean> {
@@ -19,10 +17,13 @@ async function isAllowed(action: string, resource: string, context: Record<strin
     {
       request: {
         principal: `arn:aws:iam::${ACCOUNT}:role/backup`,
-        ...{ action: `ec2:${action}`, resource: { resource, accountId: ACCOUNT }, contextVariables: context },
+        action: `ec2:${action}`,
+        resource: { resource, accountId: ACCOUNT },
+        contextVariables: context,
       },
       identityPolicies: [{ name: 'docs', policy }],
-      ...{ serviceControlPolicies: [], resourceControlPolicies: [] },
+      serviceControlPolicies: [],
+      resourceControlPolicies: [],
     },
     {},
   );

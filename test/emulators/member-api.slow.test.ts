@@ -111,7 +111,8 @@ describeWith('ministack', 'the API of members, deployed where IAM decides about 
   });
 
   test('the operator sets a chain’s backup, and a principal that IAM does not let comes to no Lambda', async () => {
-    const [eve, olga] = [await user('eve', ['members/*']), await user('olga', ['nodes/*'])];
+    const eve = await user('eve', ['members/*']);
+    const olga = await user('olga', ['nodes/*']);
     const set = await call(olga, 'PATCH', '/nodes/consortium/backup', { enabled: true });
     expect(set).toMatchObject({ status: 200, json: { enabled: true, timesADay: 4, version: 1 } });
     for (const who of [eve, undefined, { ...olga, secretAccessKey: 'another' }]) {
@@ -123,7 +124,8 @@ describeWith('ministack', 'the API of members, deployed where IAM decides about 
   });
 
   test('the operator lists a chain’s history and downloads a file of it, and no member does', async () => {
-    const [eve, omar] = [await user('eva', ['members/*']), await user('omar', ['nodes/*'])];
+    const eve = await user('eva', ['members/*']);
+    const omar = await user('omar', ['nodes/*']);
     const { vault, close } = await opened();
     await new ToyHistory(vault).seal(Buffer.from('blocks'));
     close();

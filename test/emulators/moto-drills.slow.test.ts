@@ -34,9 +34,13 @@ describeWith('moto', 'copies of drills, by Moto', (python) => {
     await client.send(new CreateOptionGroupCommand({ OptionGroupName, ...about }));
     await client.send(
       new CreateDBInstanceCommand({
-        ...{ DBInstanceIdentifier: 'ledger', Engine: 'postgres', DBInstanceClass: 'db.t4g.micro', ...LOGIN },
+        DBInstanceIdentifier: 'ledger',
+        Engine: 'postgres',
+        DBInstanceClass: 'db.t4g.micro',
+        ...LOGIN,
         // Without protection against deletion: Moto’s copies keep that of their source, whatever the call says.
-        ...{ AllocatedStorage: 20, OptionGroupName },
+        AllocatedStorage: 20,
+        OptionGroupName,
       }),
     );
     await client.send(
@@ -44,7 +48,9 @@ describeWith('moto', 'copies of drills, by Moto', (python) => {
     );
     await client.send(
       new CreateDBInstanceCommand({
-        ...{ DBInstanceIdentifier: 'writer', DBClusterIdentifier: 'aurora', Engine: 'aurora-postgresql' },
+        DBInstanceIdentifier: 'writer',
+        DBClusterIdentifier: 'aurora',
+        Engine: 'aurora-postgresql',
         DBInstanceClass: 'db.r7g.large',
       }),
     );

@@ -33,8 +33,14 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     await client.send(new CreateOptionGroupCommand({ OptionGroupName, ...about }));
     await client.send(
       new CreateDBInstanceCommand({
-        ...{ DBInstanceIdentifier: 'ledger', Engine: 'postgres', DBInstanceClass: 'db.t4g.micro', ...LOGIN },
-        ...{ AllocatedStorage: 20, Port: 5433, OptionGroupName, ...storage },
+        DBInstanceIdentifier: 'ledger',
+        Engine: 'postgres',
+        DBInstanceClass: 'db.t4g.micro',
+        ...LOGIN,
+        AllocatedStorage: 20,
+        Port: 5433,
+        OptionGroupName,
+        ...storage,
       }),
     );
     await client.send(
@@ -42,14 +48,22 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     );
     await client.send(
       new CreateDBInstanceCommand({
-        ...{ DBInstanceIdentifier: 'writer', DBClusterIdentifier: 'aurora', Engine: 'aurora-postgresql' },
+        DBInstanceIdentifier: 'writer',
+        DBClusterIdentifier: 'aurora',
+        Engine: 'aurora-postgresql',
         DBInstanceClass: 'db.r7g.large',
       }),
     );
     await client.send(
       new CreateDBClusterCommand({
-        ...{ DBClusterIdentifier: 'multi-az', Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', ...LOGIN },
-        ...{ AllocatedStorage: 100, StorageType: 'io1', Iops: 1000, ...storage },
+        DBClusterIdentifier: 'multi-az',
+        Engine: 'postgres',
+        DBClusterInstanceClass: 'db.m6gd.large',
+        ...LOGIN,
+        AllocatedStorage: 100,
+        StorageType: 'io1',
+        Iops: 1000,
+        ...storage,
       }),
     );
   });

@@ -21,8 +21,15 @@ import { type Moto, startMoto } from '../support/emulators/moto.ts';
 import { emitted } from '../support/workflows.ts';
 
 const contracts: readonly AnyStep[] = [
-  ...[claimSlot, preflight, planWaves, startCapture, pollCapture, finishCapture],
-  ...[sealManifest, promoteIdentities, failRun],
+  claimSlot,
+  preflight,
+  planWaves,
+  startCapture,
+  pollCapture,
+  finishCapture,
+  sealManifest,
+  promoteIdentities,
+  failRun,
 ];
 const DIGEST = 'a'.repeat(64);
 const run = runAt('2026-11-24T16:00:00Z');
@@ -192,7 +199,8 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
           input: JSON.stringify({ run: runAt(slot) }),
         }),
       );
-    const [first, again] = [await start('2026-11-24T20:00:00Z'), await start('2026-11-24T20:00:00Z')];
+    const first = await start('2026-11-24T20:00:00Z');
+    const again = await start('2026-11-24T20:00:00Z');
     expect(again.executionArn).toBe(first.executionArn);
     await expect(start('2026-11-25T00:00:00Z')).rejects.toMatchObject({ name: 'ExecutionAlreadyExists' });
     const { executionArn } = first;

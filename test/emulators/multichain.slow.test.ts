@@ -34,8 +34,14 @@ nodes:
 
 const runAt = (slot: string) =>
   RunRequest.parse({
-    ...{ network: 'acme', node: 'master', protocol: 'multichain', slot, reason: 'schedule' },
-    ...{ components: [{ component: 'keys', role: 'keys' }], pollSeconds: 1, maxSpreadSeconds: 3600 },
+    network: 'acme',
+    node: 'master',
+    protocol: 'multichain',
+    slot,
+    reason: 'schedule',
+    components: [{ component: 'keys', role: 'keys' }],
+    pollSeconds: 1,
+    maxSpreadSeconds: 3600,
   });
 
 describeWith('ministack', 'a MultiChain node, backed up where IAM decides about every call', (python) => {

@@ -25,8 +25,14 @@ const SYNCHRONIZER = `
 
 const run = (slot: string) =>
   RunRequest.parse({
-    ...{ network: 'acme', node: 'master', protocol: 'multichain', slot, reason: 'manual' },
-    ...{ components: [{ component: 'keys', role: 'keys' }], pollSeconds: 1, maxSpreadSeconds: 3600 },
+    network: 'acme',
+    node: 'master',
+    protocol: 'multichain',
+    slot,
+    reason: 'manual',
+    components: [{ component: 'keys', role: 'keys' }],
+    pollSeconds: 1,
+    maxSpreadSeconds: 3600,
   });
 
 /** `docs/deploy.md`, "Nodes that come back or move", with the commands that stand there. */

@@ -98,7 +98,8 @@ describeWith('ministack', 'a network whose Region is lost', (python) => {
 /** What the lost Region had: a set of snapshots, signed with a key that is lost too. */
 async function firstVault(keys: Keys): Promise<Vault> {
   const vault = new MemoryVault();
-  const [network, node] = [NetworkName.parse('acme'), NodeName.parse('synchronizer-1')];
+  const network = NetworkName.parse('acme');
+  const node = NodeName.parse('synchronizer-1');
   await claimVaultFormat(vault, network);
   const now = (): Date => new Date('2026-11-10T00:00:00Z');
   const components = ['participant', 'mediator'].map((role) => ({ component: ComponentName.parse(role), role }));

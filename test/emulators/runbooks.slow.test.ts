@@ -46,7 +46,12 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
     network = await deployNetwork(python, {
       config: async (ministack) => {
         const made = await aboutAws(ministack)<{ ARN: string }>(
-          ...['secretsmanager', 'create-secret', '--name', 'validator-client', '--secret-string', 'of-this-test'],
+          'secretsmanager',
+          'create-secret',
+          '--name',
+          'validator-client',
+          '--secret-string',
+          'of-this-test',
         );
         secret = made.ARN;
         return `${COMMON}nodes:${nodesWith(secret)}`;

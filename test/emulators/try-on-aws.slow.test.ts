@@ -28,7 +28,8 @@ describeWith('ministack', 'what only AWS itself can tell is tried by a script', 
     });
 
   const left = async () => {
-    const [cloudFormation, s3] = [new CloudFormationClient(ministack.connection), createS3Client(ministack.connection)];
+    const cloudFormation = new CloudFormationClient(ministack.connection);
+    const s3 = createS3Client(ministack.connection);
     const { StackSummaries = [] } = await cloudFormation.send(new ListStacksCommand({}));
     const { Buckets = [] } = await s3.send(new ListBucketsCommand({}));
     for (const client of [cloudFormation, s3]) client.destroy();

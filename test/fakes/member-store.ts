@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import {
+  createTamperedFault,
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-  createTamperedFault,
 } from '../../src/core/members/delivery.ts';
 import type { MemberFault } from '../../src/core/members/members.ts';
 

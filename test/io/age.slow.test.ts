@@ -1,5 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { AgeDamaged, createAgeDecryption, createAgeEncryption, generateAgeIdentity, WrongIdentity } from '../../src/io/age.ts';
+import {
+  AgeDamaged,
+  createAgeDecryption,
+  createAgeEncryption,
+  generateAgeIdentity,
+  WrongIdentity,
+} from '../../src/io/age.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 import { failureOf } from '../support/said.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { AddressRefused, OriginNotAllowed } from '../../src/io/http-errors.ts';
-import { createGuardedLookup, parseAllowedUrl, allowOrigins, classifyAddress } from '../../src/io/http-guard.ts';
+import { allowOrigins, classifyAddress, createGuardedLookup, parseAllowedUrl } from '../../src/io/http-guard.ts';
 
 const byte = fc.nat(255);
 
@@ -81,7 +81,9 @@ describe('parseAllowedUrl', () => {
       fc.property(names, literal4, (host, other) => {
         const opened = allowOrigins([`http://${host}:81/`]);
         expect(parseAllowedUrl(`http://${host}:81/path`, opened).hostname).toBe(host);
-        expect(() => parseAllowedUrl(`http://${other}:81/path`, opened)).toThrow(other === host ? /never/ : OriginNotAllowed);
+        expect(() => parseAllowedUrl(`http://${other}:81/path`, opened)).toThrow(
+          other === host ? /never/ : OriginNotAllowed,
+        );
       }),
     );
   });
@@ -158,7 +160,9 @@ describe('createGuardedLookup', () => {
     async (host) => {
       const found = await new Promise((resolve, reject) => {
         const ask = () => Promise.reject(new Error('asked'));
-        createGuardedLookup(true, ask)(host, { all: true }, (error, all) => (error === null ? resolve(all) : reject(error)));
+        createGuardedLookup(true, ask)(host, { all: true }, (error, all) =>
+          error === null ? resolve(all) : reject(error),
+        );
       });
       expect(found).toEqual([
         { address: '127.0.0.1', family: 4 },

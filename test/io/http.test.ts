@@ -104,7 +104,9 @@ describe('a guarded call', () => {
         pieces.push(piece);
       }
     };
-    const answer = await createGuardedHttp(allowOrigins([server.origin]), { maxBytes: 10 })(server.origin, { consumeBody: take });
+    const answer = await createGuardedHttp(allowOrigins([server.origin]), { maxBytes: 10 })(server.origin, {
+      consumeBody: take,
+    });
     expect({ size, rest: answer.body.length }).toEqual({ size: 300_000, rest: 0 });
     expect(pieces.flatMap((piece) => [...piece]).some((byte) => byte !== 0)).toBe(false);
   });
@@ -197,9 +199,9 @@ describe('a host that does not answer as it should', () => {
     const reason = new Error('stopped');
     setTimeout(() => abort.abort(reason), 30);
     await expect(call).rejects.toBe(reason);
-    await expect(createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal })).rejects.toBe(
-      reason,
-    );
+    await expect(
+      createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal }),
+    ).rejects.toBe(reason);
   });
 });
 
@@ -209,7 +211,8 @@ const withOpenssl = hasOpenssl ? describe : describe.skip;
 withOpenssl(`TLS${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => {
   function certificate() {
     const folder = mkdtempSync(join(tmpdir(), 'tls-'));
-    const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
+    const key = join(folder, 'key.pem');
+    const cert = join(folder, 'cert.pem');
     const subject = ['-subj', '/CN=localhost', '-addext', 'subjectAltName=DNS:localhost'];
     const ec = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
     spawnSync('openssl', ['req', '-x509', ...ec, ...subject, '-keyout', key, '-out', cert, '-days', '2']);

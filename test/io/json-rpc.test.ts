@@ -20,7 +20,12 @@ async function asked(
     response.writeHead(status).end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
   const http = createGuardedHttp(allowOrigins([server.origin]), { maxBytes });
-  const rpc = createJsonRpcClient({ name: 'validator-1', url: `${server.origin}/key/secret-path`, errorsHaveStatus, http });
+  const rpc = createJsonRpcClient({
+    name: 'validator-1',
+    url: `${server.origin}/key/secret-path`,
+    errorsHaveStatus,
+    http,
+  });
   return await rpc(Array.from({ length: count }, (_, n) => ({ method: `m${n}`, params: [] })));
 }
 
@@ -114,7 +119,11 @@ describe('calls over JSON-RPC', () => {
       response.end(JSON.stringify({ ...echo(body), id: seen[0] ?? body.id }));
       seen.push(body.id);
     });
-    const rpc = createJsonRpcClient({ name: 'n', url: server.origin, http: createGuardedHttp(allowOrigins([server.origin])) });
+    const rpc = createJsonRpcClient({
+      name: 'n',
+      url: server.origin,
+      http: createGuardedHttp(allowOrigins([server.origin])),
+    });
     const call = [{ method: 'm', params: [] }];
     expect(outcomesOf(await rpc(call))).toEqual([{ result: 'm' }]);
     expect(outcomesOf(await rpc(call))).toEqual([undefined]);

@@ -12,7 +12,9 @@ const sleeps = (seconds: string) => async () =>
 const gone = (seconds: string) => async () => ((await sleeps(seconds)()) === undefined ? true : undefined);
 
 test('a program’s status and its complaints are passed on', async () => {
-  const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], { PATH: '/usr/bin:/bin' });
+  const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], {
+    PATH: '/usr/bin:/bin',
+  });
   expect(await ended).toEqual({ status: 7, signal: null, said: 'complaint' });
 });
 

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { allowOrigins } from '../../src/io/http-guard.ts';
-import { getAuthWarning, createTokenProvider, UnsafeAuthRefused } from '../../src/io/oauth.ts';
+import { createTokenProvider, getAuthWarning, UnsafeAuthRefused } from '../../src/io/oauth.ts';
 import { bodyOf, serve } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -40,7 +40,9 @@ describe('client credentials', () => {
     await using server = await tokenServer(token('one'), token('two'));
     const now = () => new Date();
     const { auth, http } = server;
-    expect(await createTokenProvider({ ...auth, audience: 'https://api.example', scope: 'a b' }, API, http, now)()).toBe('one');
+    expect(
+      await createTokenProvider({ ...auth, audience: 'https://api.example', scope: 'a b' }, API, http, now)(),
+    ).toBe('one');
     expect(await createTokenProvider(auth, API, http, now)()).toBe('two');
     const login = { grant_type: 'client_credentials', client_id: 'operator', client_secret: SENTINEL };
     expect(Object.fromEntries(server.asked[0] ?? [])).toEqual({

@@ -42,7 +42,9 @@ describe('the environment', () => {
     expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.describeRoute(url)).toContain(
       'Node 22.15.0 does not support proxies',
     );
-    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.21.0')?.describeRoute(url)).toBe(' through the proxy p:1');
+    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.21.0')?.describeRoute(url)).toBe(
+      ' through the proxy p:1',
+    );
   });
 });
 
@@ -80,7 +82,10 @@ describe('behind a proxy', () => {
     proxy.refuse = 403;
     const env = { HTTPS_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}` };
     const call = () =>
-      createGuardedHttp({ origins: [], hosts: ['scan.example'] }, { proxy: readProxySettings(env) })('https://scan.example/api');
+      createGuardedHttp(
+        { origins: [], hosts: ['scan.example'] },
+        { proxy: readProxySettings(env) },
+      )('https://scan.example/api');
     const name = `through the proxy 127.0.0.1:${proxy.port}`;
     const refused = await call().catch((error: unknown) => error);
     expect(refused).toMatchObject({

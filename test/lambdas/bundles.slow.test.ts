@@ -33,24 +33,41 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const environment = {
-  ...{
-    AWS_REGION: 'eu-central-1',
-    AWS_ACCESS_KEY_ID: 'key',
-    AWS_SECRET_ACCESS_KEY: 'secret',
-    AWS_SESSION_TOKEN: 'token',
-  },
-  ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'acme', VAULT_ACCOUNT: '111111111111' },
+  AWS_REGION: 'eu-central-1',
+  AWS_ACCESS_KEY_ID: 'key',
+  AWS_SECRET_ACCESS_KEY: 'secret',
+  AWS_SESSION_TOKEN: 'token',
+  VAULT_BUCKET: 'bucket',
+  VAULT_PREFIX: 'acme',
+  VAULT_ACCOUNT: '111111111111',
   VAULT_LOCK: '{"mode":"GOVERNANCE","recordDays":365,"artifactDays":14}',
-  ...{ CAPTURES: '{}', DUMP_PLACES: '{}', ENVELOPE_KEY: 'envelope', COPIED_ELSEWHERE: 'no', SIGNING_KEY: 'signing' },
-  ...{ CHAINS: '{}', BLOCKS_PER_FILE: '1' },
+  CAPTURES: '{}',
+  DUMP_PLACES: '{}',
+  ENVELOPE_KEY: 'envelope',
+  COPIED_ELSEWHERE: 'no',
+  SIGNING_KEY: 'signing',
+  CHAINS: '{}',
+  BLOCKS_PER_FILE: '1',
   TICK: '{"enabled":true,"timesADay":4,"timeZone":"UTC"}',
-  ...{ NETWORK: 'acme', SNAPSHOTS: '{}', RETENTION: '{"keep":{},"timeZone":"UTC"}', BUCKET_KEY: 'bucket' },
-  ...{ SECOND_BUCKET: 'second', SECOND_PREFIX: '', SECOND_ACCOUNT: '222222222222', SECOND_REGION: 'eu-west-1' },
-  ...{ MEMBER_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x', DELIVERIES: '', VAULT_KEY: 'bucket' },
+  NETWORK: 'acme',
+  SNAPSHOTS: '{}',
+  RETENTION: '{"keep":{},"timeZone":"UTC"}',
+  BUCKET_KEY: 'bucket',
+  SECOND_BUCKET: 'second',
+  SECOND_PREFIX: '',
+  SECOND_ACCOUNT: '222222222222',
+  SECOND_REGION: 'eu-west-1',
+  MEMBER_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x',
+  DELIVERIES: '',
+  VAULT_KEY: 'bucket',
   DELIVERY_ROLE: 'arn:aws:iam::111111111111:role/delivery',
-  ...{ DRILL_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x', EVERY_DAYS: '30' },
-  ...{ SUBNET_GROUP: 'isolated', SECURITY_GROUP: 'sg-isolated', DRILL_READER: 'reader' },
-  ...{ SECOND_ROLE: 'arn:aws:iam::222222222222:role/keeper', SECOND_KEY: 'alias/second' },
+  DRILL_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x',
+  EVERY_DAYS: '30',
+  SUBNET_GROUP: 'isolated',
+  SECURITY_GROUP: 'sg-isolated',
+  DRILL_READER: 'reader',
+  SECOND_ROLE: 'arn:aws:iam::222222222222:role/keeper',
+  SECOND_KEY: 'alias/second',
 };
 
 /** Runs `code` in a bare Node process, with the step's module as `bundle()`; what it returns, through JSON. */
@@ -78,9 +95,14 @@ test.each(steps)('the bundle of %s loads by itself and is not larger than it has
 });
 
 const run = {
-  ...{ network: 'acme', node: 'validator-1', protocol: 'splice', slot: '2026-01-01T00:00:00Z', reason: 'manual' },
+  network: 'acme',
+  node: 'validator-1',
+  protocol: 'splice',
+  slot: '2026-01-01T00:00:00Z',
+  reason: 'manual',
   components: ['validator-app', 'participant', 'identities'].map((component) => ({ component, role: component })),
-  ...{ pollSeconds: 0, maxSpreadSeconds: 3600 },
+  pollSeconds: 0,
+  maxSpreadSeconds: 3600,
 };
 
 describe('a bundle', () => {
@@ -144,7 +166,9 @@ test('the bundles run the backup: a database that no Lambda can dump ends it by 
   const [identities, database] = ['identities', 'postgres'].map((kind) => ({ elsewhere: { kind, at: 'somewhere' } }));
   const components = { identities, 'validator-app': database, participant: database };
   const env = {
-    ...{ ...environment, AWS_ENDPOINT_URL_S3: s3.endpoint, RUN: JSON.stringify(run) },
+    ...environment,
+    AWS_ENDPOINT_URL_S3: s3.endpoint,
+    RUN: JSON.stringify(run),
     CAPTURES: JSON.stringify({ 'validator-1': components }),
   };
   try {

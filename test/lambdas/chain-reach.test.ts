@@ -25,7 +25,11 @@ describe('a deployed step', () => {
       secrets.on(GetSecretValueCommand, { SecretId: arn(name) }).resolves({ SecretString });
     }
     const chain: DeployedChain = {
-      ...{ client: 'geth', agreement: 'all', confirmations: 0, blocksPerFile: 10, compression: 'none' },
+      client: 'geth',
+      agreement: 'all',
+      confirmations: 0,
+      blocksPerFile: 10,
+      compression: 'none',
       monitor: { name: 'the monitor', url: gate.origin, auth: { user: 'app', password: { secretArn: arn('word') } } },
       validators: [{ name: 'bank-b', secretArn: arn('place'), auth: { bearer: { secretArn: arn('token') } } }],
     };

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { DeliveryList } from '../../lambdas/deliver-member/contract.ts';
 import { readBundledList } from '../../lambdas/bundled-list.ts';
+import { DeliveryList } from '../../lambdas/deliver-member/contract.ts';
 import { ApiList } from '../../lambdas/member-api/contract.ts';
 
 describe('the list beside a Lambda’s code', () => {

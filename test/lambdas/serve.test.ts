@@ -131,7 +131,9 @@ describe('the log of a step', () => {
     expect(lines()).toEqual([
       { level: 'INFO', message: 'started', ...about },
       {
-        ...{ level: 'ERROR', message: 'failed', ...about },
+        level: 'ERROR',
+        message: 'failed',
+        ...about,
         failure: { name: 'VaultUnavailable', message: 'it is away', remedy: 'Wait.' },
       },
     ]);

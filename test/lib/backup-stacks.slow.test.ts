@@ -8,7 +8,7 @@ import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { LedgerBackup } from '../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
-import { RunRequest, normalizeRunRequest } from '../../src/core/sets/run.ts';
+import { normalizeRunRequest, RunRequest } from '../../src/core/sets/run.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1', tags: { team: 'ledger' } };
 const place = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
@@ -98,7 +98,10 @@ describe('a schedule', () => {
     const asked = RunRequest.parse(run);
     expect(() => normalizeRunRequest(asked)).toThrow(expect.objectContaining({ name: 'NotASlot' }));
     expect(normalizeRunRequest({ ...asked, slot: '2026-11-21T08:00:00Z' })).toMatchObject({
-      ...{ node: 'one', slot: '2026-11-21T08:00:00Z', reason: 'schedule', maxSpreadSeconds: 21_600 },
+      node: 'one',
+      slot: '2026-11-21T08:00:00Z',
+      reason: 'schedule',
+      maxSpreadSeconds: 21_600,
       components: Object.keys(components).map((component) => ({ component, role: component })),
     });
   });

@@ -10,7 +10,9 @@ const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test('an earlier key is a file beside the config, PEM, or a fingerprint', async () => {
-  const [one, two, three] = [newKeys(), newKeys(), newKeys()];
+  const one = newKeys();
+  const two = newKeys();
+  const three = newKeys();
   writeFileSync(join(folder, 'old.pem'), one.publicKey);
   const fingerprints = await Promise.all([one, two, three].map(({ signer }) => signer.fingerprint()));
   const signing = { kms: 'key', earlier: ['./old.pem', two.publicKey, fingerprints[2]] };

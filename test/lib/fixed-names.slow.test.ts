@@ -8,7 +8,11 @@ import { Config } from '../../src/config/schema.ts';
 import { APART, NODE, PARTS, S3 } from '../support/second-stacks.ts';
 
 const chain = (name: string) => ({
-  ...{ name, protocol: 'ethereum', client: 'besu', enabled: true, timesADay: 4 },
+  name,
+  protocol: 'ethereum',
+  client: 'besu',
+  enabled: true,
+  timesADay: 4,
   monitor: { rpc: 'https://rpc.example.com' },
   validators: [{ name: 'bank-a', rpc: 'https://rpc.example.com' }],
 });

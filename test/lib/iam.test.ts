@@ -26,7 +26,8 @@ const toLambda = { 'iam:PassedToService': 'lambda.amazonaws.com' };
 const ADDRESS = `arn:aws:secretsmanager:${REGION}:${ACCOUNT}:secret:participant-1-db-AbCdEf`;
 const IMAGES = `arn:aws:ecr:${REGION}:${ACCOUNT}:repository/cdk-hnb659fds-container-assets-${ACCOUNT}-${REGION}`;
 const DUMP = 'sets/participant-1/runs/2026-11-24T16:00:00Z/1/participant.dump.zst.kms';
-const [TASK_ROLE, EXECUTION_ROLE] = ['Dumps/participant-1/TaskRole', 'Dumps/participant-1/ExecutionRole'];
+const TASK_ROLE = 'Dumps/participant-1/TaskRole';
+const EXECUTION_ROLE = 'Dumps/participant-1/ExecutionRole';
 
 const database = (name: string) => `arn:aws:rds:${REGION}:${ACCOUNT}:db:${name}`;
 const OURS = 'ledgerhold-10-my-network-11-validator-1-participant-0123456789abcdef-1';

@@ -51,7 +51,8 @@ const ofType = (resources: Readonly<Record<string, Resource>>, type: string) =>
   Object.entries(resources).filter(([, { Type }]) => Type === type);
 
 test('a stack uses what an earlier one has left, and creates only what is missing', () => {
-  const [fresh, again] = [resourcesOf(''), resourcesOf(RETAINED)];
+  const fresh = resourcesOf('');
+  const again = resourcesOf(RETAINED);
   expect(ofType(again, 'AWS::S3::Bucket')).toEqual([]);
   expect(ofType(again, 'AWS::KMS::Key').length).toBe(ofType(fresh, 'AWS::KMS::Key').length - 4);
   const names = ofType(again, 'AWS::SecretsManager::Secret').map(([, { Properties }]) => Properties['Name']);
@@ -69,7 +70,8 @@ test('a stack uses what an earlier one has left, and creates only what is missin
 });
 
 test('a stack with a vault of its own uses a secret that is left', () => {
-  const [fresh, again] = [resourcesOf(''), resourcesOf(`\n    secrets: ['${SECRET}']`)];
+  const fresh = resourcesOf('');
+  const again = resourcesOf(`\n    secrets: ['${SECRET}']`);
   const left = new Set(Object.keys(again));
   const missing = Object.keys(fresh).filter((id) => !left.has(id));
   expect(missing).toEqual([expect.stringMatching(/^LedgerBackupIdentitiesvalidator1/)]);

@@ -9,8 +9,15 @@ import { newKeys } from '../support/sets/toy-sets.ts';
 const VAULT = 'file:///vault';
 const { signer } = newKeys();
 const checkpoint = Checkpoint.parse({
-  ...{ format: 'ledgerhold/checkpoint/1', vault: VAULT, network: 'acme', version: '1.0.0' },
-  ...{ at: '2026-11-01T00:00:00.000Z', filesRead: true, logs: [], members: [], signers: [] },
+  format: 'ledgerhold/checkpoint/1',
+  vault: VAULT,
+  network: 'acme',
+  version: '1.0.0',
+  at: '2026-11-01T00:00:00.000Z',
+  filesRead: true,
+  logs: [],
+  members: [],
+  signers: [],
   listed: { upTo: '2026-11-01T00:00:00.000Z', objects: 1, sha256: '7'.repeat(64) },
 });
 

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type StoredObject, VaultUnavailable } from '../../src/core/vault.ts';
-import { readFreeBytes, isSameFileSystem } from '../../src/local/disk.ts';
+import { isSameFileSystem, readFreeBytes } from '../../src/local/disk.ts';
 import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
 import { InvalidKey, UNFINISHED } from '../../src/vault/keys.ts';
 

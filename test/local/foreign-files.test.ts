@@ -31,13 +31,26 @@ describe('a vault may begin in a folder', () => {
 
   test('whose files are a vault’s, whatever part of it has been copied there', async () => {
     await put(
-      ...[layout.FORMAT_KEY, layout.getPublicKeyKey(hex), layout.getEndorsementKey(hex, hex), document],
-      ...[layout.getSignatureKey(document, hex), layout.getTombstoneKey('node-1', 1), layout.getReceiptKey(run, 'app', 'end')],
-      ...[layout.getChainFileKey('chain', 'slot-block-0-9.rlp.gz'), layout.getRecordKey('chain', 'slot-block-0-9.rlp')],
-      ...[layout.getChainManifestKey('chain', 1), layout.getAgreementKey({ ...run, node: 'chain' })],
-      ...[layout.getLeaseKey('node-1', run.slot, 1), layout.getDrillKey('node-1', 1), layout.getHoldKey('node-1', 1)],
-      ...[layout.getSettingsKey('chain', 1), layout.getMemberKey('bank-a', 1), layout.getDeliveryKey('bank-a', 1)],
-      ...[layout.getProofKey('bank-a', 1), layout.getChunkKey(run, 'app-000001.tar'), 'canary/folder.txt'],
+      layout.FORMAT_KEY,
+      layout.getPublicKeyKey(hex),
+      layout.getEndorsementKey(hex, hex),
+      document,
+      layout.getSignatureKey(document, hex),
+      layout.getTombstoneKey('node-1', 1),
+      layout.getReceiptKey(run, 'app', 'end'),
+      layout.getChainFileKey('chain', 'slot-block-0-9.rlp.gz'),
+      layout.getRecordKey('chain', 'slot-block-0-9.rlp'),
+      layout.getChainManifestKey('chain', 1),
+      layout.getAgreementKey({ ...run, node: 'chain' }),
+      layout.getLeaseKey('node-1', run.slot, 1),
+      layout.getDrillKey('node-1', 1),
+      layout.getHoldKey('node-1', 1),
+      layout.getSettingsKey('chain', 1),
+      layout.getMemberKey('bank-a', 1),
+      layout.getDeliveryKey('bank-a', 1),
+      layout.getProofKey('bank-a', 1),
+      layout.getChunkKey(run, 'app-000001.tar'),
+      'canary/folder.txt',
     );
     await assertNoForeignFiles(folder);
   });
@@ -49,7 +62,8 @@ describe('a vault may not begin', () => {
     async (name) => {
       await put(name);
       await expect(assertNoForeignFiles(folder)).rejects.toMatchObject({
-        ...{ name: 'FolderTaken', message: expect.stringContaining(name) },
+        name: 'FolderTaken',
+        message: expect.stringContaining(name),
         remedy: expect.stringContaining('only for the vault'),
       });
     },

@@ -7,10 +7,10 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import {
   createKeyFile,
+  createKeyFileSigner,
   isExposed,
   KeyFileExposed,
   KeyFileUnusable,
-  createKeyFileSigner,
 } from '../../src/local/key-file-signer.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -98,7 +98,8 @@ withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => 
       writeFileSync(join(folder, name), content);
       return join(folder, name);
     };
-    const [manifest, key] = [file('manifest', 'bytes'), file('public.pem', publicKey)];
+    const manifest = file('manifest', 'bytes');
+    const key = file('public.pem', publicKey);
     const signature = file('sig', await (await createKeyFileSigner(path)).sign(Buffer.from('bytes')));
     const { stdout } = spawnSync('openssl', ['dgst', '-sha256', '-verify', key, '-signature', signature, manifest]);
     expect(stdout.toString()).toBe('Verified OK\n');

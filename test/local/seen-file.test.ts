@@ -13,8 +13,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
-import { mergeSeenRecords, type Seen, buildSeenRecord } from '../../src/core/seen.ts';
-import { updateSeen, readSeen, SeenNotKept, SeenUnreadable } from '../../src/local/seen-file.ts';
+import { buildSeenRecord, mergeSeenRecords, type Seen } from '../../src/core/seen.ts';
+import { readSeen, SeenNotKept, SeenUnreadable, updateSeen } from '../../src/local/seen-file.ts';
 import { UnknownFormat } from '../../src/vault/documents.ts';
 
 let folder: string;
@@ -53,7 +53,9 @@ describe('the memory of a visit', () => {
     writeFileSync(file, text);
     await expect(readSeen(file)).rejects.toThrow(SeenUnreadable);
     await expect(updateSeen(file, () => seen('consortium', 9))).rejects.toMatchObject({
-      ...{ name: 'SeenUnreadable', kind: 'usage', message: expect.stringContaining(file) },
+      name: 'SeenUnreadable',
+      kind: 'usage',
+      message: expect.stringContaining(file),
       remedy: expect.stringContaining('Put back a copy'),
     });
     expect(readFileSync(file, 'utf8')).toBe(text);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { connectReplica } from '../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
 

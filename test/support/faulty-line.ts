@@ -59,7 +59,8 @@ export async function faultyLine(origin: string): Promise<FaultyLine> {
     }
   });
   return {
-    ...{ endpoint: server.origin, met },
+    endpoint: server.origin,
+    met,
     set: (bucket, line) => void lines.set(bucket, line),
     after: (bucket, requests, act) => void gates.set(bucket, new Gate(requests, act)),
     [Symbol.asyncDispose]: async () => {

@@ -36,7 +36,9 @@ export async function forwardProxy(): Promise<ForwardProxy> {
   const note = (what: string, login = ''): void => void proxy.asked.push(`${what} ${login}`.trim());
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const proxy: ForwardProxy = {
-    ...{ port: (server.address() as AddressInfo).port, asked: [], refuse: undefined },
+    port: (server.address() as AddressInfo).port,
+    asked: [],
+    refuse: undefined,
     [Symbol.asyncDispose]: async () => {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));

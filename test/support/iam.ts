@@ -1,7 +1,7 @@
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { type App, CfnResource, Stack } from 'aws-cdk-lib';
 import { CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
-import { shortenConstructPath, listRolePermissions } from '../../scripts/role-permissions.ts';
+import { listRolePermissions, shortenConstructPath } from '../../scripts/role-permissions.ts';
 
 export const ACCOUNT = '111111111111';
 export const REGION = 'eu-central-1';
@@ -38,15 +38,18 @@ export function iamOf(app: App): Iam {
       {
         request: {
           principal: `arn:aws:iam::${ACCOUNT}:role/${role.replaceAll('/', '-')}`,
-          ...{ action, resource: { resource, accountId: account } },
+          action,
+          resource: { resource, accountId: account },
           contextVariables: {
-            ...{ 'aws:SecureTransport': 'true', 's3:TlsVersion': '1.3' },
+            'aws:SecureTransport': 'true',
+            's3:TlsVersion': '1.3',
             ...(isS3 && { 's3:ResourceAccount': account }),
             ...context,
           },
         },
         identityPolicies: [{ name: role, policy }],
-        ...{ serviceControlPolicies: [], resourceControlPolicies: [] },
+        serviceControlPolicies: [],
+        resourceControlPolicies: [],
         ...(isS3 && {
           resourcePolicy: account === ACCOUNT ? buckets.find(({ arn }) => resource.startsWith(arn))?.policy : OPEN,
         }),
@@ -63,7 +66,9 @@ export function iamOf(app: App): Iam {
 const policyOf = (Statement: unknown) => ({ Version: '2012-10-17', Statement });
 
 const OF_THE_ACCOUNT = {
-  ...{ Effect: 'Allow', Action: 'kms:*', Resource: '*' },
+  Effect: 'Allow',
+  Action: 'kms:*',
+  Resource: '*',
   Principal: { AWS: `arn:aws:iam::${ACCOUNT}:root` },
 };
 

@@ -24,7 +24,8 @@ export const lie = <T extends object>(
 };
 
 async function replace(objects: Objects, signer: Signer, key: string, bytes: Uint8Array): Promise<void> {
-  const [old, digest] = [sha256(objects.get(key) ?? new Uint8Array()), sha256(bytes)];
+  const old = sha256(objects.get(key) ?? new Uint8Array());
+  const digest = sha256(bytes);
   objects.set(key, bytes);
   if (objects.delete(getSignatureKey(key, old))) objects.set(getSignatureKey(key, digest), await signer.sign(bytes));
   for (const other of [...objects.keys()].filter((each) => each.endsWith('.json'))) {

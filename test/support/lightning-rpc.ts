@@ -30,7 +30,8 @@ export async function startLightningRpc(answers: Answers) {
   server.listen(join(folder, 'lightning-rpc'), listening.resolve);
   await listening.promise;
   return {
-    ...{ folder, answers },
+    folder,
+    answers,
     [Symbol.asyncDispose]: async () => {
       for (const socket of open) socket.destroy();
       server.close();

@@ -18,8 +18,12 @@ export async function startOwner({ chain, keys }: Network, options: Partial<Node
 
 export const configured = (rpc: string, more: object = {}): MultiChainNode =>
   MultiChainNode.parse({
-    ...{ name: 'master' as NodeName, protocol: 'multichain', blockchain: 'chain-1', rpc },
-    ...{ auth: { password: { env: 'PASSWORD' } }, ...more },
+    name: 'master' as NodeName,
+    protocol: 'multichain',
+    blockchain: 'chain-1',
+    rpc,
+    auth: { password: { env: 'PASSWORD' } },
+    ...more,
   });
 
 const artifact = { key: 'keys.json' } as Artifact;

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
 import { describeWithPostgres } from './postgres.ts';
 import { soon } from './processes.ts';
 

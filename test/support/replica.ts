@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { generateAgeIdentity } from '../../src/io/age.ts';
-import { reserveFreePorts } from '../../src/io/supervised-program.ts';
 import { isLocked } from '../../src/io/services/file-locks.ts';
+import { reserveFreePorts } from '../../src/io/supervised-program.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { makeReplica } from '../fakes/multichain/replica.ts';
 import { type CliResult, runCli } from './cli/cli.ts';
@@ -76,7 +76,13 @@ nodes:
   await promisify(execFile)(process.execPath, words('start'));
   await soon(async () => (await isRunning()) || undefined, 'the replica runs');
   return {
-    ...{ cwd, data, env, isRunning, command, configure, cli },
+    cwd,
+    data,
+    env,
+    isRunning,
+    command,
+    configure,
+    cli,
     json: async (...args) => (await cli(...args, '--json')).json(),
     [Symbol.asyncDispose]: async () => {
       if (await isRunning()) await promisify(execFile)(process.execPath, words('stop'));

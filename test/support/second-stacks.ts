@@ -26,11 +26,17 @@ export const NODE = {
 };
 /** In a private network of its own, and so in a group of its own. */
 export const APART = {
-  ...{ ...NODE, name: 'two', components: { participant: { rds: 'p2' }, mediator: { rds: 'm2' } } },
+  ...NODE,
+  name: 'two',
+  components: { participant: { rds: 'p2' }, mediator: { rds: 'm2' } },
   vpc: { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] },
 };
 export const PARTS = {
-  ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' }, nodes: [NODE] },
+  network: 'acme',
+  vault: { folder: 'v' },
+  encryption: 'none',
+  signing: { kms: 'k' },
+  nodes: [NODE],
   aws: { account: '111111111111', region: 'eu-central-1' },
 };
 

@@ -37,7 +37,10 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
   const signer = await createKeyFileSigner(join(folder, 'signing-key.pem'));
   const { signal } = new AbortController();
   const usual: RecordPorts = {
-    ...{ vault, signal, network: 'acme' as NetworkName, node: 'validator-1' as NodeName },
+    vault,
+    signal,
+    network: 'acme' as NetworkName,
+    node: 'validator-1' as NodeName,
     signer: async () => signer,
     trust: async () => loadTrustedKeys(vault, [await signer.publicKeyPem()]),
     encryption: async () => createAgeEncryption([recipient]),
@@ -50,9 +53,16 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
     throw new Error('this verb should not need it');
   };
   return {
-    ...{ folder, vault, said, recordsWith },
+    folder,
+    vault,
+    said,
+    recordsWith,
     ports: (options = {}, more = {}) => ({
-      ...{ options, signal, now, records, person: 'op on night-machine' },
+      options,
+      signal,
+      now,
+      records,
+      person: 'op on night-machine',
       http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
       secret: unused,
       formatCommand: (words) => `ledgerhold ${words}`,

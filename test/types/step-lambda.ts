@@ -7,7 +7,7 @@ import type { Construct } from 'constructs';
 import type { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import type { BackupSteps } from '../../lib/sets/backup-steps.ts';
-import { executionId, createStateRefs } from '../../lib/state-ref.ts';
+import { createStateRefs, executionId } from '../../lib/state-ref.ts';
 import { StepLambda } from '../../lib/step-lambda.ts';
 import { PredecessorNotEnded } from '../../src/core/sets/receipts.ts';
 import type { Run } from '../../src/core/sets/run.ts';

@@ -68,10 +68,8 @@ describe('an artifact', () => {
   test.each(['zstd', 'gzip', 'none'] as const)(
     'that was cut, lengthened or swapped is damaged (%s)',
     async (compress) => {
-      const [artifact, other] = [
-        await stored(sample(100_000), { compress }),
-        await stored(sample(100_001), { compress }),
-      ];
+      const artifact = await stored(sample(100_000), { compress });
+      const other = await stored(sample(100_001), { compress });
       const whole = await readFile(join(folder, artifact.key));
       const swapped = await readFile(join(folder, other.key));
       for (const bytes of [

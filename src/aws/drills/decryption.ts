@@ -1,7 +1,7 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { BackupKeyGone } from '../../core/drills/ports.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createKmsUnwrapper, createEnvelopeDecryption } from '../kms-envelope.ts';
+import { createEnvelopeDecryption, createKmsUnwrapper } from '../kms-envelope.ts';
 import { KmsKeyUnusable } from '../kms-errors.ts';
 
 /** KMS errors for a key that nobody can decrypt with: it is disabled, pending deletion or deleted. */

@@ -7,7 +7,7 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
-import { DRILL_PREFIX, canDeleteCopy } from '../../core/drills/copies.ts';
+import { canDeleteCopy, DRILL_PREFIX } from '../../core/drills/copies.ts';
 import type { DrillJanitor } from '../../core/drills/ports.ts';
 import type { Clock } from '../../core/ports.ts';
 import { toTagRecord } from '../snapshots/describe.ts';
@@ -50,7 +50,8 @@ async function listDrillCopies(rds: RDSClient, shouldDelete: (tags: readonly Tag
     const standalone = DBInstances.filter((each) => !isDeletedWithCluster(each));
     for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of standalone) {
       const command = { DBInstanceIdentifier: id, SkipFinalSnapshot: true, DeleteAutomatedBackups: true };
-      if (isOurs(id, TagList)) copies.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
+      if (isOurs(id, TagList))
+        copies.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
     }
   }
   for await (const { DBClusters = [] } of paginateDescribeDBClusters({ client: rds }, {})) {

@@ -10,7 +10,7 @@ import {
 } from '@aws-sdk/client-rds';
 import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
-import { CopyQueryResult, type CopyQueryRequest } from '../../core/drills/readings.ts';
+import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
 import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
@@ -60,7 +60,11 @@ const toReaderQuery = ({ columns, ...query }: Parameters<CopyReader['read']>[1][
   columns: [...columns],
 });
 
-const setMasterPassword = ({ snapshot: { kind }, beside }: RdsTarget, MasterUserPassword: string, { rds }: ReaderDeps) =>
+const setMasterPassword = (
+  { snapshot: { kind }, beside }: RdsTarget,
+  MasterUserPassword: string,
+  { rds }: ReaderDeps,
+) =>
   callRds(beside, async () => {
     const changes = { MasterUserPassword, ApplyImmediately: true };
     if (kind === 'cluster') await rds.send(new ModifyDBClusterCommand({ DBClusterIdentifier: beside, ...changes }));
@@ -69,7 +73,9 @@ const setMasterPassword = ({ snapshot: { kind }, beside }: RdsTarget, MasterUser
 
 /** Returns undefined while RDS is still modifying the copy. */
 async function fetchReadyLogin({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderDeps) {
-  const found = await callRds(beside, () => (kind === 'cluster' ? fetchClusterLogin(rds, beside) : fetchInstanceLogin(rds, beside)));
+  const found = await callRds(beside, () =>
+    kind === 'cluster' ? fetchClusterLogin(rds, beside) : fetchInstanceLogin(rds, beside),
+  );
   const { host, port, user, ready } = found;
   return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
 }
@@ -97,7 +103,10 @@ const ReaderResponse = z.union([
 ]);
 
 /** Returns the Lambda's result, or the error that its handler threw. */
-async function invokeReaderLambda(request: CopyQueryRequest, deps: ReaderDeps): Promise<z.infer<typeof ReaderResponse>> {
+async function invokeReaderLambda(
+  request: CopyQueryRequest,
+  deps: ReaderDeps,
+): Promise<z.infer<typeof ReaderResponse>> {
   const input = { FunctionName: deps.reader, Payload: Buffer.from(JSON.stringify(request)) };
   for (let calls = 1; ; calls += 1) {
     try {

@@ -53,7 +53,10 @@ export type MemberBucket = Omit<S3DestinationOptions, 'source' | 'prober' | 'rea
 };
 
 /** Parameters of every call. */
-export const getBucketParams = ({ bucket, account }: MemberBucket) => ({ Bucket: bucket, ExpectedBucketOwner: account });
+export const getBucketParams = ({ bucket, account }: MemberBucket) => ({
+  Bucket: bucket,
+  ExpectedBucketOwner: account,
+});
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
 export function getObjectParams(target: MemberBucket, key: string) {
@@ -62,7 +65,10 @@ export function getObjectParams(target: MemberBucket, key: string) {
 }
 
 /** Parameters for creating an object: encrypted as registered, without metadata, tags or ACL. */
-export const getNewObjectParams = (target: MemberBucket, key: string) => ({ ...getObjectParams(target, key), ...getEncryptionParams(target) });
+export const getNewObjectParams = (target: MemberBucket, key: string) => ({
+  ...getObjectParams(target, key),
+  ...getEncryptionParams(target),
+});
 
 function getEncryptionParams({ kmsKey, otherServer }: MemberBucket) {
   if (kmsKey !== undefined)
@@ -105,7 +111,10 @@ export function toWriteResult(target: MemberBucket, response: WriteResponse, sen
  * Returns the encryption that S3 reports, or undefined if a non-AWS server reports none. Throws `MemberRefused` if it
  * differs from the registered encryption.
  */
-export function verifyEncryption(target: MemberBucket, { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: WriteResponse) {
+export function verifyEncryption(
+  target: MemberBucket,
+  { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: WriteResponse,
+) {
   const encryption = algorithm === 'aws:kms' ? (key ?? 'a key that S3 does not name') : algorithm;
   if (encryption === (target.kmsKey ?? 'AES256')) return encryption;
   if (encryption === undefined && target.otherServer === true) return undefined;

@@ -11,10 +11,10 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
-import { getBucketParams, getObjectParams, toBase64Digest, type MemberBucket, getNewObjectParams } from './bucket.ts';
+import { getBucketParams, getNewObjectParams, getObjectParams, type MemberBucket, toBase64Digest } from './bucket.ts';
 import { copyVaultObject } from './copy.ts';
-import { translateMemberError, withS3Retry, formatS3Error } from './errors.ts';
-import { createExcessPermissionFault, createEmptiedFault, createUnreachableFault } from './faults.ts';
+import { formatS3Error, translateMemberError, withS3Retry } from './errors.ts';
+import { createEmptiedFault, createExcessPermissionFault, createUnreachableFault } from './faults.ts';
 import { uploadIfAbsent } from './stream.ts';
 
 /** The folder for canary objects. It is the only place where our role may attempt a delete. */
@@ -70,12 +70,20 @@ const isHostNotFound = (error: unknown): boolean => (error as { readonly code?: 
  * Tries to overwrite a canary, to delete it, and to write outside the prefix. Rejects with `MemberRefused` if the
  * canary cannot be written.
  */
-async function findExcessPermissions(target: MemberBucket, { now, signal }: CheckOptions): Promise<readonly MemberFault[]> {
+async function findExcessPermissions(
+  target: MemberBucket,
+  { now, signal }: CheckOptions,
+): Promise<readonly MemberFault[]> {
   const testCanary = createTimestampedCanary(now);
   await writeCanary(target, testCanary, signal);
   const object = getObjectParams(target, testCanary.key);
-  const overwriteRequest = { ...getNewObjectParams(target, testCanary.key), Body: testCanary.bytes, ChecksumSHA256: toBase64Digest(testCanary) };
-  const expectDenied = (name: ExcessPermission, attempt: () => Promise<unknown>) => checkAccessDenied(target, name, attempt, signal);
+  const overwriteRequest = {
+    ...getNewObjectParams(target, testCanary.key),
+    Body: testCanary.bytes,
+    ChecksumSHA256: toBase64Digest(testCanary),
+  };
+  const expectDenied = (name: ExcessPermission, attempt: () => Promise<unknown>) =>
+    checkAccessDenied(target, name, attempt, signal);
   const faults = [
     await expectDenied('OVERWRITABLE', () => overwriteCanary(target, new PutObjectCommand(overwriteRequest))),
     await expectDenied('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),

@@ -1,13 +1,13 @@
 import { CreateMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
 import pLimit from 'p-limit';
-import { formatBytes } from '../../core/format-bytes.ts';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import { awaitAllOrAbort } from '../await-all.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
-import { hasErrorName, getHttpStatus, callS3IgnoringError } from '../s3/errors.ts';
+import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type Part, splitIntoParts } from '../s3/part-sizes.ts';
-import { toBase64Digest, type MemberBucket, getNewObjectParams, type PutRequest } from './bucket.ts';
+import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
 import { completeUpload, type Upload, withMultipartUpload } from './upload.ts';
 
@@ -52,7 +52,8 @@ async function statSealedObject(target: MemberBucket, bucket: S3Bucket, item: De
   const found = await statVaultObject(target, bucket, item.key);
   if (found === undefined) throw createMissingObjectError(item);
   const sealed = toBase64Digest(item);
-  if (found.size !== item.size || (found.sha256 ?? sealed) !== sealed || found.etag === '') throw createChangedObjectError(item);
+  if (found.size !== item.size || (found.sha256 ?? sealed) !== sealed || found.etag === '')
+    throw createChangedObjectError(item);
   return found;
 }
 
@@ -87,7 +88,9 @@ async function copyParts(target: MemberBucket, source: CopySource, { item, signa
     const failed = new AbortController();
     const stopSignal = AbortSignal.any([signal, failed.signal, ...(timeout === undefined ? [] : [timeout])]);
     const limit = pLimit(PART_CONCURRENCY);
-    const parts = splitIntoParts(source.size).map((part) => limit(() => copyPart(target, source, { upload, part }, stopSignal)));
+    const parts = splitIntoParts(source.size).map((part) =>
+      limit(() => copyPart(target, source, { upload, part }, stopSignal)),
+    );
     const copied = await awaitAllOrAbort(parts, failed);
     signal.throwIfAborted();
     return completeUpload(target, upload, copied);

@@ -1,7 +1,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, type STSClient } from '@aws-sdk/client-sts';
 import { DeliveryRoleUnusable } from '../../core/members/delivery.ts';
-import { parseArnPartition, buildViaServicePattern } from '../../core/partitions.ts';
+import { buildViaServicePattern, parseArnPartition } from '../../core/partitions.ts';
 import { type Credentials, extractCredentials } from '../assumed-role.ts';
 import { createMemberS3Client } from '../s3/client.ts';
 import { CANARY_PREFIX, getKeyOutsidePrefix } from './check.ts';
@@ -30,7 +30,16 @@ export interface DeliverySession {
 const SHARED_KEYS = ['chain/*', 'keys/*', 'format.json'];
 
 /** Limits the delivery role to one bucket and prefix. STS takes at most 2,048 characters. */
-export function buildSessionPolicy({ roleArn, bucket, account, region, prefix, kmsKey, source, purpose }: DeliverySession) {
+export function buildSessionPolicy({
+  roleArn,
+  bucket,
+  account,
+  region,
+  prefix,
+  kmsKey,
+  source,
+  purpose,
+}: DeliverySession) {
   const buildS3Arn = (of: string, key?: string) =>
     `arn:${parseArnPartition(roleArn)}:s3:::${of}${key === undefined ? '' : `/${key}`}`;
   const buildViaS3Condition = (at: string) => ({ StringLike: { 'kms:ViaService': buildViaServicePattern('s3', at) } });
@@ -49,10 +58,16 @@ export function buildSessionPolicy({ roleArn, bucket, account, region, prefix, k
   return {
     Version: '2012-10-17',
     Statement: [
-      allow(add, [isRead ? canaries : share, ...(isCheck ? [buildS3Arn(bucket, getKeyOutsidePrefix(prefix))] : [])], owned),
+      allow(
+        add,
+        [isRead ? canaries : share, ...(isCheck ? [buildS3Arn(bucket, getKeyOutsidePrefix(prefix))] : [])],
+        owned,
+      ),
       ...(isRead ? [allow(['s3:GetObject'], [share], owned)] : []),
       ...(isCheck ? [allow(['s3:DeleteObject'], [canaries], owned)] : []),
-      ...(kmsKey === undefined ? [] : [allow(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], buildViaS3Condition(region))]),
+      ...(kmsKey === undefined
+        ? []
+        : [allow(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], buildViaS3Condition(region))]),
       ...(source === undefined
         ? []
         : [
@@ -84,7 +99,11 @@ export const createSessionCredentials =
       Policy: JSON.stringify(buildSessionPolicy(session)),
     });
     const response = await sts.send(command).catch((error: unknown) => {
-      throw createRoleUnusableError(roleArn, error instanceof Error ? `${error.message} (${error.name})` : String(error), error);
+      throw createRoleUnusableError(
+        roleArn,
+        error instanceof Error ? `${error.message} (${error.name})` : String(error),
+        error,
+      );
     });
     const credentials = extractCredentials(response);
     if (credentials === undefined) throw createRoleUnusableError(roleArn, 'STS gave incomplete credentials');
@@ -96,7 +115,8 @@ export const createDeliveryClient = (sts: STSClient, session: DeliverySession, r
   createMemberS3Client({ region, credentials: createSessionCredentials(sts, session) });
 
 /** Shown in CloudTrail on both sides. At most 64 characters; the member's name is the last part of the prefix. */
-const buildSessionName = (prefix: string): string => `ledgerhold-${prefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
+const buildSessionName = (prefix: string): string =>
+  `ledgerhold-${prefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
 
 const createRoleUnusableError = (roleArn: string, why: string, cause?: unknown): DeliveryRoleUnusable =>
   new DeliveryRoleUnusable(

@@ -1,8 +1,14 @@
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import { hasErrorName, isS3OrNetworkError, getHttpStatus } from '../s3/errors.ts';
+import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
-import { createAccessDeniedFault, createWrongRegionFault, createKeyUnusableFault, createNoSuchBucketFault, createRefusedFault } from './faults.ts';
+import {
+  createAccessDeniedFault,
+  createKeyUnusableFault,
+  createNoSuchBucketFault,
+  createRefusedFault,
+  createWrongRegionFault,
+} from './faults.ts';
 
 /** Six tries. The waits between them are at most 0.4, 0.8, 1.6, 3.2 and 6.4 s, and half of that on average. */
 const MAX_ATTEMPTS = 6;
@@ -43,8 +49,13 @@ export function isRetryableS3Error(error: unknown): boolean {
 }
 
 const CALLER_ERRORS = [
-  ...['InvalidAccessKeyId', 'SignatureDoesNotMatch', 'ExpiredToken', 'InvalidToken', 'TokenRefreshRequired'],
-  ...['CredentialsProviderError', 'RequestTimeTooSkewed'],
+  'InvalidAccessKeyId',
+  'SignatureDoesNotMatch',
+  'ExpiredToken',
+  'InvalidToken',
+  'TokenRefreshRequired',
+  'CredentialsProviderError',
+  'RequestTimeTooSkewed',
 ];
 
 const isCredentialsOrClockError = (error: unknown): boolean => hasErrorName(error, ...CALLER_ERRORS);
@@ -54,7 +65,9 @@ export function translateMemberError(target: MemberBucket, error: unknown): unkn
   if (!isS3OrNetworkError(error)) return error;
   const detail = formatS3Error(error);
   if (isCredentialsOrClockError(error))
-    return new DeliveryRoleUnusable(`${target.url} does not accept our credentials: ${detail}`, CALLER_REMEDY, { cause: error });
+    return new DeliveryRoleUnusable(`${target.url} does not accept our credentials: ${detail}`, CALLER_REMEDY, {
+      cause: error,
+    });
   // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
   // delivery finds out which.
   if (isRetryableS3Error(error) || hasErrorName(error, 'NoSuchUpload')) {
@@ -69,7 +82,8 @@ const WRONG_REGION_ERRORS = ['PermanentRedirect', 'AuthorizationHeaderMalformed'
 
 function toMemberFault(target: MemberBucket, error: Error, detail: string): MemberFault {
   if (hasErrorName(error, 'NoSuchBucket')) return createNoSuchBucketFault(target);
-  if (hasErrorName(error, ...WRONG_REGION_ERRORS) || getHttpStatus(error) === 301) return createWrongRegionFault(target, detail);
+  if (hasErrorName(error, ...WRONG_REGION_ERRORS) || getHttpStatus(error) === 301)
+    return createWrongRegionFault(target, detail);
   // Without permission to use the key, S3 returns AccessDenied and names the KMS action in the message.
   if (error.name.startsWith('KMS') || /\bkms:/.test(error.message)) return createKeyUnusableFault(target, detail);
   return getHttpStatus(error) === 403 ? createAccessDeniedFault(target, detail) : createRefusedFault(target, detail);

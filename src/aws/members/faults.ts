@@ -39,7 +39,11 @@ export const createEmptiedFault = ({ url }: BucketInfo): MemberFault =>
   );
 
 export const createWrongRegionFault = ({ bucket, region }: BucketInfo, detail: string): MemberFault =>
-  createFault('ANOTHER_REGION', `${bucket} is not in ${region}: ${detail}`, 'Register the Region that the bucket is in.');
+  createFault(
+    'ANOTHER_REGION',
+    `${bucket} is not in ${region}: ${detail}`,
+    'Register the Region that the bucket is in.',
+  );
 
 export const createUnreachableFault = ({ url, region }: BucketInfo, detail: string): MemberFault =>
   createFault(
@@ -72,7 +76,11 @@ export const createRefusedFault = ({ url }: BucketInfo, detail: string): MemberF
   );
 
 /** The bucket allows an operation that it must deny. `detail` is S3's error, if there was one other than 403. */
-export const createExcessPermissionFault = (target: BucketInfo, name: keyof typeof EXCESS_PERMISSIONS, detail: string): MemberFault =>
+export const createExcessPermissionFault = (
+  target: BucketInfo,
+  name: keyof typeof EXCESS_PERMISSIONS,
+  detail: string,
+): MemberFault =>
   createFault(
     name,
     `${target.url} ${EXCESS_PERMISSIONS[name]}${detail === '' ? '' : ` (it says ${detail}, and not 403)`}`,

@@ -1,10 +1,10 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import { sha256 } from '../../io/digest.ts';
-import { hasErrorName, getHttpStatus } from '../s3/errors.ts';
+import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { getObjectParams, type MemberBucket } from './bucket.ts';
 import { createTimestampedCanary, writeCanary } from './check.ts';
-import { translateMemberError, withS3Retry, formatS3Error } from './errors.ts';
+import { formatS3Error, translateMemberError, withS3Retry } from './errors.ts';
 
 /**
  * Streams an object from the member's bucket. Returns undefined for 404, and for 403, which S3 returns for a missing
@@ -47,8 +47,12 @@ async function* translateStreamErrors(target: MemberBucket, body: AsyncIterable<
   } catch (error) {
     signal.throwIfAborted();
     const detail = formatS3Error(error);
-    throw new MemberUnavailable(`the connection to ${target.url} broke: ${detail}`, 'Wait: it is read again automatically.', {
-      cause: error,
-    });
+    throw new MemberUnavailable(
+      `the connection to ${target.url} broke: ${detail}`,
+      'Wait: it is read again automatically.',
+      {
+        cause: error,
+      },
+    );
   }
 }

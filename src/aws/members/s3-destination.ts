@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Deliverable, Destination, Stored } from '../../core/members/delivery.ts';
 import type { Clock } from '../../core/ports.ts';
-import { type S3Bucket, createS3Bucket } from '../s3/bucket.ts';
+import { createS3Bucket, type S3Bucket } from '../s3/bucket.ts';
 import { assertValidRegistration, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
 import { checkBucket } from './check.ts';
 import { copySealedObject } from './copy.ts';
@@ -44,7 +44,11 @@ interface PutWithBody {
   readonly signal: AbortSignal;
 }
 
-async function putMemberObject(target: MemberBucket, from: S3Bucket | undefined, request: PutWithBody): Promise<Stored> {
+async function putMemberObject(
+  target: MemberBucket,
+  from: S3Bucket | undefined,
+  request: PutWithBody,
+): Promise<Stored> {
   const { item, body, signal } = request;
   signal.throwIfAborted();
   assertValidRegistration(target);

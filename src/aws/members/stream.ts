@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import { type Deliverable, createChangedObjectError, type Stored } from '../../core/members/delivery.ts';
+import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import { type Part, sendParts } from '../s3/multipart.ts';
-import { toBase64Digest, type MemberBucket, getNewObjectParams, type PutRequest, toWriteResult } from './bucket.ts';
+import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest, toWriteResult } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
 import { completeUpload, withMultipartUpload } from './upload.ts';
 
@@ -21,7 +21,8 @@ const MAX_PARTS = 10_000;
  * write whose response was lost; only multipart uploads can detect that case. Rejects with S3's or the body's errors.
  */
 export async function uploadIfAbsent(target: MemberBucket, request: PutRequest, body: Body): Promise<Stored> {
-  if (request.item.asClaim === true || request.item.size > target.partsFrom) return uploadInParts(target, request, body);
+  if (request.item.asClaim === true || request.item.size > target.partsFrom)
+    return uploadInParts(target, request, body);
   try {
     return await withS3Retry(target, request.signal, (attempt) => uploadInOneRequest(target, request, body, attempt));
   } catch (error) {
@@ -35,7 +36,12 @@ export async function uploadIfAbsent(target: MemberBucket, request: PutRequest, 
  * different or truncated body. We also hash the body ourselves for servers that may not check it, and on retries, to
  * find out whether the connection or the body is at fault.
  */
-async function uploadInOneRequest(target: MemberBucket, { item, signal }: PutRequest, body: Body, attempt: number): Promise<Stored> {
+async function uploadInOneRequest(
+  target: MemberBucket,
+  { item, signal }: PutRequest,
+  body: Body,
+  attempt: number,
+): Promise<Stored> {
   const broken = new AbortController();
   let bodySent = false;
   async function* streamVerifiedBody(): AsyncGenerator<Uint8Array> {
@@ -94,7 +100,8 @@ async function* verifyBodyStream(
     if (held !== undefined) yield held;
     held = chunk;
   }
-  if (size !== item.size || (hash !== undefined && hash.digest('hex') !== item.sha256)) throw createChangedObjectError(item);
+  if (size !== item.size || (hash !== undefined && hash.digest('hex') !== item.sha256))
+    throw createChangedObjectError(item);
   if (held !== undefined) yield held;
 }
 
@@ -104,7 +111,11 @@ async function* verifyBodyStream(
  */
 async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest, body: Body): Promise<Stored> {
   const length = Math.min(item.size, Math.max(PART_BYTES, Math.ceil(item.size / MAX_PARTS)));
-  const begin = new CreateMultipartUploadCommand({ ...getNewObjectParams(target, item.key), ChecksumAlgorithm: 'CRC32', ...FULL_OBJECT_CHECKSUM });
+  const begin = new CreateMultipartUploadCommand({
+    ...getNewObjectParams(target, item.key),
+    ChecksumAlgorithm: 'CRC32',
+    ...FULL_OBJECT_CHECKSUM,
+  });
   return withMultipartUpload(target, begin, signal, async (upload) => {
     const send = (part: Part, stopSignal: AbortSignal) => {
       const request = new UploadPartCommand({ ...upload.at, ...part });
@@ -112,7 +123,12 @@ async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest,
     };
     const { Parts, ChecksumCRC32 } = await sendParts(verifyBodyStream(item, body(), true), () => length, signal, send);
     // An `asClaim` item is a single part, already verified on upload. Some servers reject a full-object checksum for it.
-    return completeUpload(target, upload, Parts, item.asClaim === true ? FULL_OBJECT_CHECKSUM : { ChecksumCRC32, ...FULL_OBJECT_CHECKSUM });
+    return completeUpload(
+      target,
+      upload,
+      Parts,
+      item.asClaim === true ? FULL_OBJECT_CHECKSUM : { ChecksumCRC32, ...FULL_OBJECT_CHECKSUM },
+    );
   });
 }
 

@@ -6,8 +6,8 @@ import {
   type CreateMultipartUploadCommand,
 } from '@aws-sdk/client-s3';
 import type { Stored } from '../../core/members/delivery.ts';
-import { hasErrorName, getHttpStatus } from '../s3/errors.ts';
-import { verifyEncryption, type MemberBucket, toWriteResult } from './bucket.ts';
+import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
+import { type MemberBucket, toWriteResult, verifyEncryption } from './bucket.ts';
 import { isRetryableS3Error, withS3Retry } from './errors.ts';
 
 /** A multipart upload in progress. The object is not visible yet. */
@@ -24,7 +24,8 @@ export const withMultipartUpload = (
   begin: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
-): Promise<Stored> => withS3Retry(target, signal, () => attemptUpload(target, begin, signal, work), isConditionalConflict);
+): Promise<Stored> =>
+  withS3Retry(target, signal, () => attemptUpload(target, begin, signal, work), isConditionalConflict);
 
 /**
  * "On a 409 failure you should re-initiate the multipart upload with CreateMultipartUpload and re-upload each part"
@@ -68,7 +69,12 @@ export async function completeUpload(
       sent += 1;
       return target.client.send(new CompleteMultipartUploadCommand(request));
     };
-    const response = await withS3Retry(target, undefined, complete, (error) => isRetryableS3Error(error) && !isConditionalConflict(error));
+    const response = await withS3Retry(
+      target,
+      undefined,
+      complete,
+      (error) => isRetryableS3Error(error) && !isConditionalConflict(error),
+    );
     return toWriteResult(target, response);
   } catch (error) {
     if (getHttpStatus(error) !== 412) throw error;

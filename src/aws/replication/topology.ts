@@ -14,7 +14,9 @@ export type ReadRdsTopology = (source: RdsSource) => Promise<RdsReplicationInfo>
 export const createTopologyReader =
   (client: RDSClient): ReadRdsTopology =>
   async ({ kind, id }) => {
-    const found = await (kind === 'cluster' ? describeClusterTopology(client, id) : describeInstanceTopology(client, id));
+    const found = await (kind === 'cluster'
+      ? describeClusterTopology(client, id)
+      : describeInstanceTopology(client, id));
     if (found !== undefined) return found;
     throw new SourceUnusable(`RDS has no ${kind} ${id} in this account and Region`, 'Correct its name in the config.');
   };

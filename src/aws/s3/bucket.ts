@@ -1,6 +1,6 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
 import { checkKey, checkPrefix } from '../../vault/keys.ts';
-import { type Part, getUploadPartSize } from './part-sizes.ts';
+import { getUploadPartSize, type Part } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */
 export interface ObjectLock {

@@ -29,7 +29,9 @@ export function createS3Client(connection: S3Connection): S3Client {
   client.middlewareStack.add(
     (next) => (args) =>
       next(args).catch((error: unknown) => {
-        throw hasErrorName(error, ...EXTRA_RETRYABLE_ERRORS) ? Object.assign(error as Error, { $retryable: {} }) : error;
+        throw hasErrorName(error, ...EXTRA_RETRYABLE_ERRORS)
+          ? Object.assign(error as Error, { $retryable: {} })
+          : error;
       }),
     // Runs inside the SDK's retry middleware, which sees the `$retryable` flag.
     { step: 'finalizeRequest', priority: 'low', name: 'retriedToo' },

@@ -1,6 +1,6 @@
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
-import { getAttemptCount, getHttpStatus, translateS3Error, callS3IgnoringError } from './errors.ts';
+import { callS3IgnoringError, getAttemptCount, getHttpStatus, translateS3Error } from './errors.ts';
 
 /** The metadata key that identifies which write created an object, even if two writes have the same content. */
 const WRITE_ID_METADATA = 'ledgerhold-write';

@@ -7,7 +7,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { VaultUnfit } from '../../core/vault.ts';
-import { getObjectParams, type S3Bucket, type S3VaultOptions, createS3Bucket, getListPrefix } from './bucket.ts';
+import { createS3Bucket, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams } from './commit.ts';
 import { callS3, getHttpStatus } from './errors.ts';
 import { listObjects, statObject } from './read.ts';
@@ -44,7 +44,8 @@ export async function testS3Compatibility(options: S3VaultOptions, retest = fals
 
 async function assertPutIsWriteOnce(bucket: S3Bucket): Promise<void> {
   await assertConditionalPutWorks(bucket, buildCanaryBody('whether what is written once stays'));
-  if (await putObjectOnce(bucket, FIRST_TEST_KEY, buildCanaryBody('whether it can be overwritten'))) throw createVaultUnfitError(bucket, OVERWRITES);
+  if (await putObjectOnce(bucket, FIRST_TEST_KEY, buildCanaryBody('whether it can be overwritten')))
+    throw createVaultUnfitError(bucket, OVERWRITES);
 }
 
 /** If the server refuses a conditional write, tries one without the condition to learn whether that is the reason. */
@@ -59,7 +60,9 @@ async function assertConditionalPutWorks(bucket: S3Bucket, body: Uint8Array): Pr
       () => true,
       () => false,
     );
-    throw works ? createVaultUnfitError(bucket, `has no conditional writes: it answers ${status} to If-None-Match`, error) : error;
+    throw works
+      ? createVaultUnfitError(bucket, `has no conditional writes: it answers ${status} to If-None-Match`, error)
+      : error;
   }
 }
 
@@ -68,7 +71,9 @@ async function assertMultipartIsWriteOnce(bucket: S3Bucket): Promise<void> {
   const { client } = bucket;
   const target = getObjectParams(bucket, FIRST_TEST_KEY);
   const tryMultipartOverwrite = async (): Promise<boolean> => {
-    const { UploadId } = await client.send(new CreateMultipartUploadCommand(getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried')));
+    const { UploadId } = await client.send(
+      new CreateMultipartUploadCommand(getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried')),
+    );
     if (UploadId === undefined) return false;
     const upload = { ...target, UploadId };
     const part = { ...upload, PartNumber: 1, Body: buildCanaryBody('whether an upload in parts overwrites it') };
@@ -90,8 +95,10 @@ async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
   const joinKeys = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
     (await Array.fromAsync(found, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
   const listed = await joinKeys(listObjects(bucket, FOLDER));
-  if (listed !== expected) throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
-  if ((await joinKeys(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY) throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
+  if (listed !== expected)
+    throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
+  if ((await joinKeys(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
+    throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
   if ((await joinKeys(listOneKeyPerPage(bucket))) !== expected)
     throw createVaultUnfitError(bucket, 'repeats or skips objects on the next page of a listing');
 }
@@ -103,7 +110,12 @@ async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly k
   let token: string | undefined;
   for (let page = 1; page <= MAX_PAGES; page += 1) {
     const next = token === undefined ? {} : { ContinuationToken: token };
-    const command = new ListObjectsV2Command({ ...bucket.at, Prefix: getListPrefix(bucket, FOLDER), MaxKeys: 1, ...next });
+    const command = new ListObjectsV2Command({
+      ...bucket.at,
+      Prefix: getListPrefix(bucket, FOLDER),
+      MaxKeys: 1,
+      ...next,
+    });
     const { Contents = [], NextContinuationToken } = await callS3(bucket, bucket.client.send(command));
     for (const { Key = '' } of Contents) yield { key: Key.slice(bucket.prefix.length) };
     if (NextContinuationToken === undefined) return;

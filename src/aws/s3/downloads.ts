@@ -1,7 +1,7 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import type { Downloads } from '../../core/ports.ts';
-import { getObjectParams, type S3VaultOptions, createS3Bucket } from './bucket.ts';
+import { createS3Bucket, getObjectParams, type S3VaultOptions } from './bucket.ts';
 
 /**
  * Creates presigned URLs with this process's permissions, which S3 checks when a URL is used. A URL expires early if
@@ -10,6 +10,7 @@ import { getObjectParams, type S3VaultOptions, createS3Bucket } from './bucket.t
 export function createS3Downloads(options: S3VaultOptions): Downloads {
   const bucket = createS3Bucket(options);
   return {
-    createDownloadUrl: (key, expiresIn) => getSignedUrl(bucket.client, new GetObjectCommand(getObjectParams(bucket, key)), { expiresIn }),
+    createDownloadUrl: (key, expiresIn) =>
+      getSignedUrl(bucket.client, new GetObjectCommand(getObjectParams(bucket, key)), { expiresIn }),
   };
 }

@@ -9,7 +9,8 @@ interface SdkError extends Error {
   readonly code?: string;
 }
 
-const CREDENTIALS_REMEDY = 'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose).';
+const CREDENTIALS_REMEDY =
+  'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose).';
 const REGION_REMEDY = 'Write the region of the bucket into the configuration.';
 const NETWORK_REMEDY = 'Check the network, the proxy and the endpoint from this machine; then run again.';
 
@@ -69,7 +70,11 @@ export async function callS3<T>(bucket: S3Bucket, request: Promise<T>, signal?: 
 }
 
 /** Like `callS3`, but resolves to undefined if the error has the given `name`. */
-export async function callS3IgnoringError<T>(bucket: S3Bucket, name: string, request: Promise<T>): Promise<T | undefined> {
+export async function callS3IgnoringError<T>(
+  bucket: S3Bucket,
+  name: string,
+  request: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {
@@ -83,7 +88,10 @@ export function translateS3Error(bucket: S3Bucket, error: unknown): unknown {
   if (!isS3OrNetworkError(error)) return error;
   const name = error.code ?? error.name;
   const remedy =
-    remedies[error.name] ?? remedies[name] ?? remedies[error.message] ?? getRemedyForStatus(bucket, getHttpStatus(error));
+    remedies[error.name] ??
+    remedies[name] ??
+    remedies[error.message] ??
+    getRemedyForStatus(bucket, getHttpStatus(error));
   const status = getHttpStatus(error) === undefined ? '' : `, HTTP ${getHttpStatus(error)}`;
   return new VaultUnavailable(`${bucket.url} refused: ${error.message} (${name}${status})`, remedy, { cause: error });
 }

@@ -5,10 +5,17 @@ import pLimit from 'p-limit';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
 import { awaitAllOrAbort } from '../await-all.ts';
-import { getObjectParams, type CopySource, getCopySourceParams, type S3Bucket, type S3VaultOptions, createS3Bucket } from './bucket.ts';
+import {
+  type CopySource,
+  createS3Bucket,
+  getCopySourceParams,
+  getObjectParams,
+  type S3Bucket,
+  type S3VaultOptions,
+} from './bucket.ts';
 import { commitWrite } from './commit.ts';
-import { hasErrorName, callS3, callS3IgnoringError } from './errors.ts';
-import { abortUpload, encodeCrc32, beginUpload, getCompleteUploadParams, type Upload } from './multipart.ts';
+import { callS3, callS3IgnoringError, hasErrorName } from './errors.ts';
+import { abortUpload, beginUpload, encodeCrc32, getCompleteUploadParams, type Upload } from './multipart.ts';
 import { type Part, splitIntoParts } from './part-sizes.ts';
 import { readObject } from './read.ts';
 
@@ -27,7 +34,8 @@ interface Digests {
  * completing the upload. The client of `to` must be in its bucket's Region and have permission to read `from`.
  */
 export function createS3LargeCopy(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
-  const [bucket, target] = [createS3Bucket(from), createS3Bucket(to)];
+  const bucket = createS3Bucket(from);
+  const target = createS3Bucket(to);
   return {
     atLeast: target.partSize(0),
     copy: async (key, sha256, signal) => {
@@ -62,7 +70,11 @@ interface CopyOptions {
 }
 
 /** Reads and copies at the same time. Resolves to false, and aborts the copy, if the digest differs. */
-async function copyAndVerify(source: CopySource, target: S3Bucket, { sha256, partBytes, aborted }: CopyOptions): Promise<boolean> {
+async function copyAndVerify(
+  source: CopySource,
+  target: S3Bucket,
+  { sha256, partBytes, aborted }: CopyOptions,
+): Promise<boolean> {
   const writeId = randomUUID();
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);

@@ -44,7 +44,8 @@ export async function sendParts(
     return buffer?.length === partSize(index) ? buffer : Buffer.allocUnsafeSlow(partSize(index));
   };
   const Parts: CompletedPart[] = [];
-  let [size, crc] = [0, 0];
+  let size = 0;
+  let crc = 0;
   try {
     for await (const Body of splitIntoBlocks(body, acquireBuffer, signal)) {
       while (sending.size === PART_CONCURRENCY) await Promise.race(sending);
@@ -76,9 +77,18 @@ export async function sendParts(
 export type Upload = ReturnType<typeof getObjectParams> & { readonly UploadId: string | undefined };
 
 /** Starts a multipart upload. Throws `KeyTaken` if the key already exists. */
-export async function beginUpload(bucket: S3Bucket, key: string, writeId: string, signal: AbortSignal): Promise<Upload> {
+export async function beginUpload(
+  bucket: S3Bucket,
+  key: string,
+  writeId: string,
+  signal: AbortSignal,
+): Promise<Upload> {
   if ((await statObject(bucket, key)) !== undefined) throw new KeyTaken(key);
-  const request = { ...getNewObjectParams(bucket, key, writeId), ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const;
+  const request = {
+    ...getNewObjectParams(bucket, key, writeId),
+    ChecksumAlgorithm: 'CRC32',
+    ChecksumType: 'FULL_OBJECT',
+  } as const;
   const response = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
   const { UploadId } = await callS3(bucket, response, signal);
   return { ...getObjectParams(bucket, key), UploadId };

@@ -3,8 +3,8 @@ import { type _Object, GetObjectCommand, ListObjectsV2Command } from '@aws-sdk/c
 import { type ByteRange, NoSuchKey, type StoredObject, VaultUnavailable } from '../../core/vault.ts';
 import { checkRange } from '../../vault/get-small.ts';
 import { isKey } from '../../vault/keys.ts';
-import { getObjectParams, type S3Bucket, getListPrefix } from './bucket.ts';
-import { hasErrorName, callS3, translateS3Error } from './errors.ts';
+import { getListPrefix, getObjectParams, type S3Bucket } from './bucket.ts';
+import { callS3, hasErrorName, translateS3Error } from './errors.ts';
 
 /** A broken stream is resumed at its last offset. Reading gives up after this many attempts without a new byte. */
 const MAX_STALLED_ATTEMPTS = 3;
@@ -43,7 +43,13 @@ const isConnectionError = (error: unknown): boolean =>
   types.isNativeError(error) && ('code' in error || error.name !== 'Error');
 
 /** Opens the inclusive byte range `from` to `to`. Returns undefined if the object ends before `from`. */
-async function openObjectRange(bucket: S3Bucket, key: string, from: number, to: number | undefined, etag: string | undefined) {
+async function openObjectRange(
+  bucket: S3Bucket,
+  key: string,
+  from: number,
+  to: number | undefined,
+  etag: string | undefined,
+) {
   const isFullObject = from === 0 && to === undefined;
   const request = {
     ...getObjectParams(bucket, key),
@@ -89,7 +95,10 @@ export async function* listObjects(bucket: S3Bucket, prefix: string, startAfter 
 }
 
 /** A missing size or date becomes NaN, so that every comparison with it fails. */
-function toStoredObject(bucket: S3Bucket, { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object) {
+function toStoredObject(
+  bucket: S3Bucket,
+  { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object,
+) {
   return { key: Key.slice(bucket.prefix.length), size: Size, modifiedAt: LastModified };
 }
 

@@ -7,7 +7,7 @@ import {
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { readSmallObject } from '../../vault/get-small.ts';
 import { checkKey } from '../../vault/keys.ts';
-import { getObjectParams, type S3Bucket, type S3VaultOptions, createS3Bucket, getListPrefix } from './bucket.ts';
+import { createS3Bucket, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { callS3, callS3IgnoringError } from './errors.ts';
 import { listObjects, readObject, statObject } from './read.ts';
 import { putObjectOnce, streamObjectOnce } from './write.ts';

@@ -8,7 +8,12 @@ import { callS3 } from './errors.ts';
 import { abortUpload, beginUpload, getCompleteUploadParams, type Part, sendParts, type Upload } from './multipart.ts';
 
 /** Writes an object once, in one request. Resolves to false if the key is taken. `digest`: SHA-256 of `body`. */
-export function putObjectOnce(bucket: S3Bucket, key: string, body: Uint8Array, digest = computeSha256(body)): Promise<boolean> {
+export function putObjectOnce(
+  bucket: S3Bucket,
+  key: string,
+  body: Uint8Array,
+  digest = computeSha256(body),
+): Promise<boolean> {
   const writeId = randomUUID();
   const request = {
     ...getNewObjectParams(bucket, key, writeId),

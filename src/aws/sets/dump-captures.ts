@@ -14,7 +14,7 @@ import {
 } from '../../core/sets/dump-task.ts';
 import type { DeployedSource } from './deployed-captures.ts';
 import type { DumpHandle } from './dump-tracker.ts';
-import { callEcs, isCapacityFailure, createNoCapacityError } from './ecs-errors.ts';
+import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
 /** Where the tasks of one node run. */
 export interface DumpTaskPlacement {

@@ -5,8 +5,8 @@ import { Instant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import {
   DumpFailed,
-  type DumpRef,
   DumpOrder,
+  type DumpRef,
   type DumpResult,
   DumpTaskSilent,
   DumpTaskStopped,
@@ -19,7 +19,7 @@ import type { Vault } from '../../core/vault.ts';
 import { getRunPrefix } from '../../vault/layout.ts';
 import { readNewestHeartbeat, readResult } from '../../vault/sets/dump-records.ts';
 import type { CaptureTracker } from './deployed-captures.ts';
-import { callEcs, isCapacityFailure, createNoCapacityError } from './ecs-errors.ts';
+import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
 /** Identifies a running dump. The state machine passes it from step to step. */
 const DumpHandle = z.strictObject({
@@ -83,7 +83,8 @@ async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports:
   }
   const age = (ports.clock.now().getTime() - Date.parse(startedAt)) / 1000;
   const isYoung = described === undefined && age < TASK_VISIBLE_AFTER_SECONDS;
-  if (!isYoung && !ACTIVE_TASK_STATES.includes(described?.lastStatus ?? '')) throw createTaskUnknownError(of, task, described?.lastStatus);
+  if (!isYoung && !ACTIVE_TASK_STATES.includes(described?.lastStatus ?? ''))
+    throw createTaskUnknownError(of, task, described?.lastStatus);
   const heartbeat = await readNewestHeartbeat(ports.vault, of);
   const seenAt = heartbeat?.seenAt ?? new Date(startedAt);
   const seconds = (ports.clock.now().getTime() - seenAt.getTime()) / 1000;
@@ -99,8 +100,13 @@ function toFinalProgress(of: DumpRef, result: DumpResult['outcome']) {
 
 /** The states of a task before STOPPED, in order. */
 const ACTIVE_TASK_STATES: readonly string[] = [
-  ...['PROVISIONING', 'PENDING', 'ACTIVATING', 'RUNNING'],
-  ...['DEACTIVATING', 'STOPPING', 'DEPROVISIONING'],
+  'PROVISIONING',
+  'PENDING',
+  'ACTIVATING',
+  'RUNNING',
+  'DEACTIVATING',
+  'STOPPING',
+  'DEPROVISIONING',
 ];
 
 async function describeTask(
@@ -116,7 +122,8 @@ async function describeTask(
 
 /** Uses a listing, because this role has no permission to read the file. */
 async function assertArtifactStored(vault: Vault, of: DumpRef, { key, size }: Artifact): Promise<void> {
-  if (!key.startsWith(`${getRunPrefix(of.node, of.slot, of.fence)}${of.component}.dump`)) throw createForeignArtifactError(of, key);
+  if (!key.startsWith(`${getRunPrefix(of.node, of.slot, of.fence)}${of.component}.dump`))
+    throw createForeignArtifactError(of, key);
   for await (const found of vault.list(key)) if (found.key === key && found.size === size) return;
   const remedy = 'Run the whole backup again, and find out who removes objects from the vault.';
   throw new CaptureFailed(

@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createKmsUnwrapper, createEnvelopeDecryption } from '../kms-envelope.ts';
+import { createEnvelopeDecryption, createKmsUnwrapper } from '../kms-envelope.ts';
 import { createRequestHandler } from '../request-handler.ts';
 
 /** Decrypts files written by a backup on AWS, with the caller's KMS permissions. Calls KMS only once bytes are read. */

@@ -56,7 +56,12 @@ async function store(
   for (let n = 1; ; n++) {
     const key = `${prefix}${component}${n === 1 ? '' : `.${n}`}.gz.sealed`;
     try {
-      return await storeArtifact(vault, key, toSingleChunkStream(bytes), { content, compress: 'gzip', encryption, context });
+      return await storeArtifact(vault, key, toSingleChunkStream(bytes), {
+        content,
+        compress: 'gzip',
+        encryption,
+        context,
+      });
     } catch (error) {
       if (!(error instanceof KeyTaken) || n === MAX_KEY_ATTEMPTS) throw error;
     }

@@ -78,7 +78,12 @@ export async function promoteSecretVersion(
 }
 
 /** Moves the AWSCURRENT label between versions. Returns false, and changes nothing, if `from` does not have it. */
-async function moveCurrentLabel(client: SecretsManagerClient, secretId: string, from: string, to: string): Promise<boolean> {
+async function moveCurrentLabel(
+  client: SecretsManagerClient,
+  secretId: string,
+  from: string,
+  to: string,
+): Promise<boolean> {
   const command = new UpdateSecretVersionStageCommand({
     SecretId: secretId,
     VersionStage: 'AWSCURRENT',

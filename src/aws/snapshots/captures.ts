@@ -6,15 +6,21 @@ import { Instant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
 import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
-import { isAvailable, getPollIntervalSeconds, assertSnapshotNotStuck, SnapshotFailed, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import {
+  assertSnapshotNotStuck,
+  getPollIntervalSeconds,
+  isAvailable,
+  SnapshotFailed,
+  STALL_WARNING_SECONDS,
+} from '../../core/snapshots/rds.ts';
+import {
+  buildSnapshotTags,
   formatRdsAddress,
   isOurTag,
   SNAPSHOT_CONTENT,
   SnapshotKind,
   SnapshotReference,
   SourceSettings,
-  buildSnapshotTags,
 } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -22,9 +28,9 @@ import { readLongestStall, recordProgress } from '../../vault/copies/seen-progre
 import { readDocument } from '../../vault/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-captures.ts';
-import { toRdsTags, describeSnapshot, type SnapshotFacts } from './describe.ts';
+import { describeSnapshot, type SnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
-import { type RdsDeps, type RdsSource, translateSnapshotRefusal, requireUsableSource } from './source.ts';
+import { type RdsDeps, type RdsSource, requireUsableSource, translateSnapshotRefusal } from './source.ts';
 
 /** All that `poll` and `finish` need. The state machine passes it on, so it is small and has no secret. */
 const Handle = z.strictObject({
@@ -56,7 +62,11 @@ export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSourc
 export const startSnapshot = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
   JSON.stringify(await ensureSnapshotStarted(source, order, deps));
 
-async function ensureSnapshotStarted({ kind, id: source }: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<Handle> {
+async function ensureSnapshotStarted(
+  { kind, id: source }: RdsSource,
+  order: CaptureOrder,
+  deps: RdsDeps,
+): Promise<Handle> {
   const id = buildSnapshotName(kind, order, sha256);
   const tags = buildSnapshotTags(order, order.predecessors);
   // Check for an earlier snapshot first: while one is being created, the source reports itself as busy.
@@ -132,7 +142,10 @@ export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>)
   };
 }
 
-async function pollSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>): Promise<Polled> {
+async function pollSnapshot(
+  handle: Handle,
+  { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>,
+): Promise<Polled> {
   const found = await requireOwnSnapshot(handle, rds);
   const now = clock.now();
   const elapsed = (now.getTime() - Date.parse(handle.startedAt)) / 1000;
@@ -161,7 +174,9 @@ async function finishSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDep
     artifacts: [await storeReference(vault, handle.key, buildSnapshotReference(handle, found))],
     versions: { engine: `${engine} ${engineVersion}` },
     notes: {
-      ...(stalledSeconds >= STALL_WARNING_SECONDS && { 'snapshot.stoodStill': `${Math.floor(stalledSeconds / 60)} minutes` }),
+      ...(stalledSeconds >= STALL_WARNING_SECONDS && {
+        'snapshot.stoodStill': `${Math.floor(stalledSeconds / 60)} minutes`,
+      }),
       ...(found.kmsKey !== undefined && { sealedWith: found.kmsKey }),
     },
   });
@@ -207,7 +222,10 @@ async function storeReference(vault: Vault, key: string, reference: SnapshotRefe
   return { key, size, sha256: digest, content: SNAPSHOT_CONTENT, encodings: [], plain: { size, sha256: digest } };
 }
 
-async function verifyPredecessorSnapshots(predecessor: EndReceipt, { rds, vault }: Pick<RdsDeps, 'rds' | 'vault'>): Promise<void> {
+async function verifyPredecessorSnapshots(
+  predecessor: EndReceipt,
+  { rds, vault }: Pick<RdsDeps, 'rds' | 'vault'>,
+): Promise<void> {
   for (const artifact of predecessor.artifacts) {
     if (artifact.content !== SNAPSHOT_CONTENT) continue;
     const { kind, id, arn, source, tags, ...about } = await readSnapshotReference(vault, artifact);

@@ -5,8 +5,8 @@ import {
   ModifyDBSnapshotAttributeCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { type CopyOrder, type SnapshotCopier, SnapshotNotCopied, buildCopyTags } from '../../core/snapshots/copies.ts';
-import { toRdsTags, describeSnapshot } from './describe.ts';
+import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/snapshots/copies.ts';
+import { describeSnapshot, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { fetchSnapshotQuotas } from './quotas.ts';
 
@@ -31,7 +31,8 @@ export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
     source: ({ kind, source }) => describeSnapshot(here, kind, source.id),
     copy: ({ kind, id }) => describeSnapshot(there, kind, id),
     share: async (order) => shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToAdd: [shareWith] }),
-    unshare: async (order) => shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToRemove: [shareWith] }),
+    unshare: async (order) =>
+      shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToRemove: [shareWith] }),
     begin: (order, now) => startSnapshotCopy(order, now, deps),
     quotas: () => fetchSnapshotQuotas(there),
   };
@@ -92,7 +93,9 @@ async function callAndClassifyResult(source: string, call: () => Promise<unknown
     if (/^DB(Cluster)?SnapshotAlreadyExists$/.test(code)) return 'done';
     if (/^InvalidDB(ClusterSnapshot|Snapshot|Cluster)State$/.test(code)) return 'busy';
     if (/^DB(Cluster)?SnapshotNotFound$/.test(code)) return 'gone';
-    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, getRemedy(code), { cause: error });
+    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, getRemedy(code), {
+      cause: error,
+    });
   }
 }
 
@@ -104,7 +107,8 @@ const createSnapshotGoneError = (id: string): SnapshotNotCopied =>
 
 const KEY_POLICY_REMEDY =
   'Let the policy of the key that encrypts the database allow the second account to use it: docs/second-vault.md has the statement. A snapshot with the default key of RDS can never be shared.';
-const DEPLOY_REMEDY = 'Deploy both stacks of this network again: Ledgerhold-<network>, and -Second in the second account.';
+const DEPLOY_REMEDY =
+  'Deploy both stacks of this network again: Ledgerhold-<network>, and -Second in the second account.';
 
 const getRemedy = (code: string): string =>
   REMEDIES[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY_REMEDY : KEY_POLICY_REMEDY);

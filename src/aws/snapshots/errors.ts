@@ -2,7 +2,13 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 
 /** Throttling errors. Like 5xx responses and network errors, they are worth retrying. */
-const TRANSIENT_CODES = ['Throttling', 'ThrottlingException', 'RequestLimitExceeded', 'RequestThrottled', 'TooManyRequests'];
+const TRANSIENT_CODES = [
+  'Throttling',
+  'ThrottlingException',
+  'RequestLimitExceeded',
+  'RequestThrottled',
+  'TooManyRequests',
+];
 
 /**
  * Returns RDS's error code without the `Fault` suffix. The SDK's error classes are named like

@@ -1,7 +1,7 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import { buildSnapshotId, getSnapshotPrefix } from '../../core/deployed-names.ts';
 import { sha256 } from '../../io/digest.ts';
-import { parseAttemptFromTags, listManualSnapshots } from './janitor.ts';
+import { listManualSnapshots, parseAttemptFromTags } from './janitor.ts';
 
 /** A summary of the network's manual RDS snapshots in one Region. */
 export interface SnapshotInventory {
@@ -13,7 +13,8 @@ export interface SnapshotInventory {
 
 /** Rejects with `SnapshotsUnavailable`. */
 export async function readSnapshotInventory(client: RDSClient, network: string): Promise<SnapshotInventory> {
-  const [available, keys] = [new Set<string>(), new Set<string>()];
+  const available = new Set<string>();
+  const keys = new Set<string>();
   for await (const found of listManualSnapshots(client)) {
     if (found.id?.startsWith(getSnapshotPrefix(network)) !== true) continue;
     if (found.key !== undefined) keys.add(found.key);

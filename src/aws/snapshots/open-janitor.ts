@@ -3,4 +3,5 @@ import { createRdsClient } from './client.ts';
 import { createSnapshotJanitor } from './janitor.ts';
 
 /** Uses the account and Region of the environment's AWS credentials. */
-export const openSnapshotJanitor = (network: string): SnapshotJanitor => createSnapshotJanitor(createRdsClient(), network);
+export const openSnapshotJanitor = (network: string): SnapshotJanitor =>
+  createSnapshotJanitor(createRdsClient(), network);

@@ -9,14 +9,15 @@ import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';
 import { createLogWindowReader } from './logs.ts';
 import { createSnapshotCopies } from './restores.ts';
-import { type OnSnapshotProgress, captureServers, type ServerOrder } from './servers.ts';
+import { captureServers, type OnSnapshotProgress, type ServerOrder } from './servers.ts';
 import { type RdsSource, requireUsableSource } from './source.ts';
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
 export const openSnapshotCopies = (region?: string): SnapshotCopies => createSnapshotCopies(createRdsClient(region));
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
-export const readRdsLogWindow: ReadLogWindow = (source) => createLogWindowReader(createRdsClient(source.region))(source);
+export const readRdsLogWindow: ReadLogWindow = (source) =>
+  createLogWindowReader(createRdsClient(source.region))(source);
 
 /** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireUsableSource`. */
 export function openSourceInspector(region?: string): (source: RdsSource, copied: boolean) => Promise<RdsSourceFacts> {
@@ -32,6 +33,7 @@ export function openServerCaptures(vault: Vault, clock: Clock) {
   return {
     /** Rejects like `requireUsableSource`. */
     check: async ({ kind, id }: RdsSource): Promise<void> => void (await requireUsableSource(kind, id, deps)),
-    capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) => captureServers(orders, deps, onProgress),
+    capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) =>
+      captureServers(orders, deps, onProgress),
   };
 }

@@ -25,7 +25,8 @@ async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQu
 
 function requireQuota(quotas: readonly AccountQuota[], name: string): SnapshotQuota {
   const { Used: used, Max: max } = quotas.find(({ AccountQuotaName }) => AccountQuotaName === name) ?? {};
-  if (used === undefined || max === undefined) throw createQuotaUnknownError(`RDS does not say how much of ${name} is used`);
+  if (used === undefined || max === undefined)
+    throw createQuotaUnknownError(`RDS does not say how much of ${name} is used`);
   return { used, max };
 }
 

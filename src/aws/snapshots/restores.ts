@@ -23,8 +23,8 @@ import {
   selectOwnerTags,
   selectStorage,
 } from '../../core/restore/rds-settings.ts';
-import { toRdsTags, describeSnapshot, toTagRecord } from './describe.ts';
-import { callRds, RdsRefused, callRdsIgnoringError } from './errors.ts';
+import { describeSnapshot, toRdsTags, toTagRecord } from './describe.ts';
+import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 
 /** Restores RDS snapshots and points in time. It changes only what it has created, and deletes nothing. */
 export function createSnapshotCopies(client: RDSClient): SnapshotCopies {
@@ -187,7 +187,9 @@ function getServerlessScaling(target: RdsTarget): ServerlessV2ScalingConfigurati
     const { min, max, pauseAfterSeconds } = serverless;
     return { MinCapacity: min, MaxCapacity: max, SecondsUntilAutoPause: pauseAfterSeconds };
   }
-  return needsInstance(target) && getInstanceClass(target) === SERVERLESS ? { MinCapacity: 0.5, MaxCapacity: 128 } : undefined;
+  return needsInstance(target) && getInstanceClass(target) === SERVERLESS
+    ? { MinCapacity: 0.5, MaxCapacity: 128 }
+    : undefined;
 }
 
 async function addInstance(

@@ -15,9 +15,12 @@ export interface Ec2Deps {
 /** The SDK's default chain supplies credentials. `overrides` is for tests. */
 export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): Ec2Deps {
   const handler = createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 60_000 });
-  const createClient = (maxAttempts: number) => new EC2Client({ region, maxAttempts, requestHandler: handler, ...overrides });
+  const createClient = (maxAttempts: number) =>
+    new EC2Client({ region, maxAttempts, requestHandler: handler, ...overrides });
   return {
-    ...{ region, ec2: createClient(5), once: createClient(1) },
+    region,
+    ec2: createClient(5),
+    once: createClient(1),
     pause: async (seconds, signal) => {
       await sleep(seconds * 1000, undefined, { signal }).catch(() => signal.throwIfAborted());
     },

@@ -1,7 +1,7 @@
 import { DescribeInstancesCommand, DescribeVolumesCommand, type Volume } from '@aws-sdk/client-ec2';
 import { EbsVolume } from '../../core/sets/volumes-ebs.ts';
-import { callEc2, VolumeDetached } from './errors.ts';
 import type { Ec2Deps } from './deps.ts';
+import { callEc2, VolumeDetached } from './errors.ts';
 
 /** Returns volumes by id. Rejects with `Ec2Refused` if one does not exist, or `VolumeDetached` if one is detached. */
 export async function describeVolumes(
@@ -20,11 +20,16 @@ function toEbsVolume({ Attachments = [], ...volume }: Volume, region: string): E
   const attached = Attachments.find(({ State }) => State !== 'detached' && State !== 'detaching');
   if (attached === undefined) throw new VolumeDetached(volume.VolumeId ?? '');
   return EbsVolume.parse({
-    ...{ id: volume.VolumeId, region, zone: volume.AvailabilityZone, type: volume.VolumeType, gibibytes: volume.Size },
+    id: volume.VolumeId,
+    region,
+    zone: volume.AvailabilityZone,
+    type: volume.VolumeType,
+    gibibytes: volume.Size,
     ...(PROVISIONED_IOPS_TYPES.includes(volume.VolumeType ?? '') && volume.Iops !== undefined && { iops: volume.Iops }),
     ...(volume.Throughput !== undefined && { throughput: volume.Throughput }),
     ...(volume.KmsKeyId !== undefined && { key: volume.KmsKeyId }),
-    ...{ instance: attached.InstanceId, device: attached.Device },
+    instance: attached.InstanceId,
+    device: attached.Device,
   });
 }
 

@@ -64,7 +64,8 @@ const QUOTA_CODES = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'R
 
 const getErrorCode = (error: unknown): string => (error instanceof Error ? error.name : '');
 
-export const isRateLimited = (error: unknown): boolean => [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorCode(error));
+export const isRateLimited = (error: unknown): boolean =>
+  [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorCode(error));
 
 export const isSnapshotNotFound = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.NotFound';
 

@@ -1,8 +1,8 @@
 import { paginateDescribeSnapshots } from '@aws-sdk/client-ec2';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
-import { callEc2 } from './errors.ts';
 import type { Ec2Deps } from './deps.ts';
+import { callEc2 } from './errors.ts';
 import { removeSnapshot } from './snapshots.ts';
 
 /** Lists and deletes a network's EBS snapshots in one Region. Rejects with `Ec2Refused` or `Ec2Unavailable`. */
@@ -13,7 +13,11 @@ export function createEbsJanitor(network: string, deps: Ec2Deps): VolumeJanitor<
   };
 }
 
-async function listNodeSnapshots(network: string, node: string, { ec2, region }: Ec2Deps): Promise<ManagedVolumeSnapshot[]> {
+async function listNodeSnapshots(
+  network: string,
+  node: string,
+  { ec2, region }: Ec2Deps,
+): Promise<ManagedVolumeSnapshot[]> {
   const found: ManagedVolumeSnapshot[] = [];
   const Filters = [
     { Name: `tag:${TAG.network}`, Values: [network] },
@@ -22,7 +26,8 @@ async function listNodeSnapshots(network: string, node: string, { ec2, region }:
   for await (const { Snapshots = [] } of paginateDescribeSnapshots({ client: ec2 }, { OwnerIds: ['self'], Filters })) {
     for (const { SnapshotId, State, StorageTier, Tags = [] } of Snapshots) {
       const getTag = (name: string) => Tags.find(({ Key }) => Key === name)?.Value;
-      const [slot, fence] = [getTag(TAG.slot), Number(getTag(TAG.fence))];
+      const slot = getTag(TAG.slot);
+      const fence = Number(getTag(TAG.fence));
       if (slot === undefined || !Number.isInteger(fence)) continue;
       // A volume cannot be created from an archived snapshot.
       const isReady = State === 'completed' && StorageTier !== 'archive';

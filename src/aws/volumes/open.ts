@@ -1,11 +1,16 @@
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
-import type { PendingSnapshot, VolumeSnapshotContext, ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type {
+  ManagedVolumeSnapshot,
+  PendingSnapshot,
+  VolumeJanitor,
+  VolumeSnapshotContext,
+} from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import { createEc2Deps, type Ec2Deps } from './deps.ts';
 import { describeVolumes, listInstanceVolumes } from './describe.ts';
 import { BootVolume, translateEc2Error } from './errors.ts';
 import { createEbsJanitor } from './janitor.ts';
-import { type Ec2Deps, createEc2Deps } from './deps.ts';
-import { startEbsSnapshots, type ConfiguredVolume } from './snapshots.ts';
+import { type ConfiguredVolume, startEbsSnapshots } from './snapshots.ts';
 
 export interface RegionalVolume extends ConfiguredVolume {
   readonly region: string;
@@ -51,6 +56,7 @@ export function openEbs(createDeps: (region: string) => Ec2Deps = createEc2Deps)
       }
       return begun;
     },
-    janitor: (network: string, region: string): VolumeJanitor<ManagedVolumeSnapshot[]> => createEbsJanitor(network, createDeps(region)),
+    janitor: (network: string, region: string): VolumeJanitor<ManagedVolumeSnapshot[]> =>
+      createEbsJanitor(network, createDeps(region)),
   };
 }

@@ -6,9 +6,15 @@ import {
   type SnapshotInfo,
 } from '@aws-sdk/client-ec2';
 import { VOLUME_KEY } from '../../core/rotation/node-keys.ts';
-import { type PendingSnapshot, type VolumeSnapshotContext, VOLUME_FACT, type VolumeAttempt } from '../../core/sets/volumes.ts';
+import {
+  type PendingSnapshot,
+  VOLUME_FACT,
+  type VolumeAttempt,
+  type VolumeSnapshotContext,
+} from '../../core/sets/volumes.ts';
 import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import type { Ec2Deps } from './deps.ts';
 import { describeVolumes, listInstanceVolumes } from './describe.ts';
 import {
   callEc2,
@@ -16,12 +22,11 @@ import {
   EbsSnapshotLate,
   Ec2Refused,
   Ec2Unavailable,
-  isSnapshotNotFound,
-  isSnapshotInUse,
   isRateLimited,
+  isSnapshotInUse,
+  isSnapshotNotFound,
   translateEc2Error,
 } from './errors.ts';
-import type { Ec2Deps } from './deps.ts';
 
 /** A volume of the config, and how long its snapshot may take. */
 export interface ConfiguredVolume {
@@ -78,7 +83,8 @@ async function requestSnapshots(
   signal: AbortSignal,
 ): Promise<readonly SnapshotInfo[]> {
   const ids = volumes.map(({ id }) => id);
-  const others = ids.length === 1 ? [] : (await listInstanceVolumes(instance, deps)).data.filter((id) => !ids.includes(id));
+  const others =
+    ids.length === 1 ? [] : (await listInstanceVolumes(instance, deps)).data.filter((id) => !ids.includes(id));
   if (ids.length === 1 || others.length > MAX_EXCLUDED_VOLUMES) {
     const all: SnapshotInfo[] = [];
     for (const VolumeId of ids) {
@@ -88,7 +94,8 @@ async function requestSnapshots(
     return all;
   }
   const InstanceSpecification = {
-    ...{ InstanceId: instance, ExcludeBootVolume: true },
+    InstanceId: instance,
+    ExcludeBootVolume: true,
     ...(others.length > 0 && { ExcludeDataVolumeIds: others }),
   };
   const buildCommand = () => new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotMetadata(attempt) });
@@ -141,7 +148,8 @@ function createPendingSnapshot(
 ): PendingSnapshot {
   const id = `${volume.region}/${snapshot}`;
   return {
-    ...{ id, content: EBS_VOLUME },
+    id,
+    content: EBS_VOLUME,
     waitUntilReady: async (reading, report) => {
       await waitForSnapshot(snapshot, volume, readyWithin, deps, signal, report);
       const file: EbsFile = { format: 'ledgerhold/ebs-volume/1', snapshot, volume, ...(reading && { reading }) };

@@ -1,22 +1,19 @@
 import type { Command } from 'commander';
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { type ChainShown, type Show, showChain } from '../demo/chain.ts';
 import { type Damage, flippedBit, reversedPair } from '../demo/damage.ts';
 import { VALIDATOR_NODE } from '../demo/network/config.ts';
 import { type RestoreShown, showRestore } from '../demo/restore.ts';
 import { DEMO_FILES, type DemoWorld, startDemoWorld } from '../demo/world.ts';
 import { damageText, demoNouns, demoText, worldText } from '../render/demo.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 import { drillVerb } from './restore/drill.ts';
 import { backup } from './sets/backup.ts';
 import { plan } from './sets/plan.ts';
 
 /** A part of the demo did not end as expected. */
-export class DemoFailed extends LedgerholdError {
-  override readonly name = 'DemoFailed';
-  readonly kind = 'violation';
-}
+export const DemoFailed = defineError('DemoFailed', 'violation');
 
 export function define(command: Command, act: HandlerFactory): void {
   command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(demo));

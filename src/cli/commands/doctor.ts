@@ -9,9 +9,9 @@ import { type LoadedConfig, loadConfig, selectNodes } from '../../features/share
 import { type PreparedNode, prepareNode } from '../../features/shared/nodes.ts';
 import { decryptionMeant, IDENTITY_OPTION, publicKeysMeant } from '../../features/shared/trust.ts';
 import { openVault } from '../../features/shared/vaults.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { pickWorstExitCode } from '../exit-codes.ts';
 import { doctorNouns, doctorText, type Examined } from '../render/doctor.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 interface Options {
   readonly node?: string;

@@ -5,14 +5,14 @@ import { ConfigMissing } from '../../config/missing.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { deployedParts, networkIn, OutputsMissing, withParts } from '../../features/setup/deployed-config.ts';
 import { takeUp } from '../../features/setup/init-retained.ts';
+import { formatTable } from '../../features/shared/format.ts';
 import { FileExists, FileNotWritten } from '../../features/shared/new-file.ts';
 import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 import { resolveUserPath } from '../../features/shared/paths.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { FolderTaken, assertNoForeignFiles } from '../../local/foreign-files.ts';
+import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { formatTable } from '../../features/shared/format.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 
 /** By protocol: the example that becomes the first config. */
 const EXAMPLES = new Map(ledgers.flatMap(({ name, example }) => (example === undefined ? [] : [[name, example]])));

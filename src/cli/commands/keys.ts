@@ -9,10 +9,10 @@ import { openVaultSigner } from '../../features/shared/signing-keys.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { openWritableVault } from '../../features/shared/vaults.ts';
 import { getErrorCode } from '../../local/disk-errors.ts';
-import { createKeyFile, KeyFileUnusable, createKeyFileSigner } from '../../local/key-file-signer.ts';
+import { createKeyFile, createKeyFileSigner, KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 
 interface RotateFlags {
   readonly keyFile?: string;
@@ -34,7 +34,8 @@ export async function keysRotate(shell: CliContext, flags: RotateFlags): Promise
   const vault = await openWritableVault(loaded.config.vault, loaded.path);
   const present = await presentSigner(loaded, vault);
   const next = await nextKey(shell, loaded, flags);
-  const [from, to] = [await present.fingerprint(), await next.signer.fingerprint()];
+  const from = await present.fingerprint();
+  const to = await next.signer.fingerprint();
   if (from === to) throw new UsageError('the next signing key is the current one', 'Name another key.');
   const publicKey = loaded.path(`public-key-${to.slice(0, 8)}.pem`);
   await writePublicKey(publicKey, await next.signer.publicKeyPem());
@@ -80,7 +81,8 @@ async function nextKey(
     const { openKmsSigner } = await import('../../aws/open.ts');
     return { signer: openKmsSigner(kms), signing: `kms: ${JSON.stringify(kms)}` };
   }
-  const file = keyFile === undefined ? path(nextName(signing.keyFile ?? 'signing-key.pem')) : resolveUserPath(cwd, keyFile);
+  const file =
+    keyFile === undefined ? path(nextName(signing.keyFile ?? 'signing-key.pem')) : resolveUserPath(cwd, keyFile);
   await createKeyFile(file).catch((error: unknown) => {
     if (!(error instanceof KeyFileUnusable) || getErrorCode(error.cause) !== 'EEXIST') throw error;
   });

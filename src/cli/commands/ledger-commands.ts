@@ -3,11 +3,11 @@ import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { verbPorts } from '../../features/restore/ledger-command-ports.ts';
 import { refuseMixed } from '../../features/restore/plan/choose-set.ts';
-import { loadConfig, getNode, UnknownNode } from '../../features/shared/config.ts';
+import { getNode, loadConfig, UnknownNode } from '../../features/shared/config.ts';
 import { openVault } from '../../features/shared/vaults.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandOptions } from '../../protocols/ledger-command.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 
 type Options = LedgerCommandOptions & { readonly node?: string };
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import { formatBytes } from '../../features/shared/format.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { fetchPostgres, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
-import { formatBytes } from '../../features/shared/format.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 
 export function define(command: Command, act: HandlerFactory): void {
   command

@@ -5,10 +5,10 @@ import { served } from '../../features/serve/ports.ts';
 import { serve as serveLoop, serveOnce } from '../../features/serve/serve.ts';
 import type { RunEnd } from '../../features/serve/slot-work.ts';
 import { loadConfig } from '../../features/shared/config.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
 import { toFailureJson } from '../render/failure.ts';
 import { type ServedSlot, servedNouns, servedText } from '../render/serve.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 interface Options {
   readonly once?: boolean;

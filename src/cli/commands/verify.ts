@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { VerifyFlags } from '../../features/verify/verify-sets.ts';
 import { withoutNewSpaceGrowth } from '../../io/new-space.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 import type { HandlerFactory } from '../command.ts';
+import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 
 interface DumpsFlag {
   readonly dumps?: readonly string[];

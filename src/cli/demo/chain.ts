@@ -6,12 +6,12 @@ import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { startProgram } from '../../io/postgres/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
+import type { CliContext, CommandResult } from '../command.ts';
 import { drillVerb } from '../commands/restore/drill.ts';
 import { backup } from '../commands/sets/backup.ts';
 import { getExitCode } from '../exit-codes.ts';
 import { noChainText, noGethText } from '../render/demo.ts';
-import { toFailureJson, formatFailure } from '../render/failure.ts';
-import type { CommandResult, CliContext } from '../command.ts';
+import { formatFailure, toFailureJson } from '../render/failure.ts';
 import { type MembersShown, showMembers, showMembersJoin } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
@@ -64,7 +64,8 @@ async function stall(run: () => Promise<CommandResult>): Promise<CommandResult> 
     return await run();
   } catch (error) {
     if (!(error instanceof ConsensusStalled)) throw error;
-    const [exit, { code, ...nouns }] = [getExitCode(error), toFailureJson(error)];
+    const exit = getExitCode(error);
+    const { code, ...nouns } = toFailureJson(error);
     return { exit, code, data: nouns, text: formatFailure(error, exit) };
   }
 }

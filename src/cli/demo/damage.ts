@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { toSlot } from '../../core/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runBackup } from '../../features/backup/run-backup.ts';
-import { loadConfig, getNode } from '../../features/shared/config.ts';
+import { getNode, loadConfig } from '../../features/shared/config.ts';
 import { prepareNode } from '../../features/shared/nodes.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
-import type { CommandResult, CliContext } from '../command.ts';
+import type { CliContext, CommandResult } from '../command.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { getMemberPrefix } from '../../core/names.ts';
 import { membersAdd, membersResume } from '../../features/members/acts.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
+import type { CliContext, CommandResult } from '../command.ts';
 import { deliver } from '../commands/members/deliver.ts';
-import type { CommandResult, CliContext } from '../command.ts';
 import type { Show } from './chain.ts';
 import { DEMO_NETWORK } from './network/config.ts';
 import { DEMO_FILES, DEMO_FOLDER } from './world.ts';
@@ -42,7 +42,8 @@ export async function showMembersJoin(shell: CliContext, show: Show): Promise<vo
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */
 export async function showMembers(shell: CliContext, show: Show): Promise<MembersShown> {
   const [, failing] = FIRST;
-  const [place, away] = [join(shell.cwd, folderOf(failing)), join(shell.cwd, `${folderOf(failing)}-away`)];
+  const place = join(shell.cwd, folderOf(failing));
+  const away = join(shell.cwd, `${folderOf(failing)}-away`);
   await rename(place, away);
   const failed = await show(`deliver: the same while the disk of ${failing} is away`, 5, () => deliver(shell, {}));
   await rename(away, place);

@@ -1,8 +1,8 @@
 import { getErrorMessage } from '../../core/errors.ts';
 import { restoreApply } from '../../features/restore/apply.ts';
 import { restorePlan } from '../../features/restore/plan.ts';
-import { goesOnText, noRestoreText, stoppedText } from '../render/demo.ts';
 import type { CommandResult } from '../command.ts';
+import { goesOnText, noRestoreText, stoppedText } from '../render/demo.ts';
 import type { Show } from './chain.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from './world.ts';

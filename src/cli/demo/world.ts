@@ -11,9 +11,9 @@ import { findAnvil } from './network/anvil.ts';
 import { type DemoChain, startDemoChain } from './network/chain.ts';
 import {
   APP_URL_VARIABLE,
-  renderDemoConfig,
   GENESIS_FILE,
   PARTICIPANT_URL_VARIABLE,
+  renderDemoConfig,
   SECRET_VARIABLE,
 } from './network/config.ts';
 import {
@@ -72,7 +72,9 @@ export async function startDemoWorld(shell: CliContext, withoutPostgres: boolean
     throw error;
   }
   return {
-    ...{ network, stop, shell: configured(shell, network) },
+    network,
+    stop,
+    shell: configured(shell, network),
     ...(chain && { chain }),
     ...(engine.kind === 'pglite' ? { dumper: pgliteDumper(engine, network) } : {}),
   };

@@ -1,7 +1,7 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
 import { toPrintableLine } from '../../core/printable.ts';
-import { type ProgressView, formatProgress } from './progress.ts';
+import { formatProgress, type ProgressView } from './progress.ts';
 import type { Sink } from './screen.ts';
 
 /** Listr2 writes to stdout, where our results are. This makes it draw on stderr. */
@@ -48,7 +48,8 @@ function lineOf(name: string): Line {
   const ended = Promise.withResolvers<void>();
   // The task may fail before listr2 awaits it.
   ended.promise.catch(() => {});
-  let [title, begun] = [toPrintableLine(name), false];
+  let title = toPrintableLine(name);
+  let begun = false;
   let wrapper: Parameters<ListrTask['task']>[1] | undefined;
   const show = () => {
     if (wrapper === undefined) return;

@@ -1,12 +1,15 @@
 import type { MemberCost } from '../../core/cost/member-cost.ts';
-import type { MonthlyCost } from '../../features/status/cost/cost.ts';
 import { formatTable } from '../../features/shared/format.ts';
+import type { MonthlyCost } from '../../features/status/cost/cost.ts';
 
 export const costNouns = (cost: MonthlyCost | undefined): object | null =>
   cost === undefined
     ? null
     : {
-        ...{ currency: 'USD', per: 'month of 30 days', total: cents(cost.total), prices: cost.prices },
+        currency: 'USD',
+        per: 'month of 30 days',
+        total: cents(cost.total),
+        prices: cost.prices,
         orchestration: cents(cost.orchestration),
         lines: cost.lines.map((line) => ({ ...line, dollars: cents(line.dollars) })),
         assumptions: cost.assumptions,

@@ -1,4 +1,5 @@
 import type { Finding } from '../../core/proof.ts';
+import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
 import type { SetReport } from '../../vault/verify/verify.ts';
 import type { Shown } from '../commands/demo.ts';
 import type { ChainShown } from '../demo/chain.ts';
@@ -8,7 +9,6 @@ import { ANVIL_PACKAGE } from '../demo/network/anvil.ts';
 import { CHAIN_NODE } from '../demo/network/config.ts';
 import type { RestoreShown } from '../demo/restore.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from '../demo/world.ts';
-import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
 
 export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
   const databases =
@@ -92,26 +92,35 @@ export function demoNouns({
   milliseconds,
 }: Shown): Record<string, unknown> {
   return {
-    ...{ backup: backup.data, verify: verify.data, drill: drill.data },
+    backup: backup.data,
+    verify: verify.data,
+    drill: drill.data,
     flipped: { what: flipped.what, violations: violationsOf(flipped.found) },
     reversed: { what: reversed.what, violations: violationsOf(reversed.found) },
     chain: chain === undefined ? null : chainNouns(chain),
     restore: restore === undefined ? null : restoreNouns(restore),
-    ...{ files: DEMO_FILES, milliseconds: Math.round(milliseconds) },
+    files: DEMO_FILES,
+    milliseconds: Math.round(milliseconds),
   };
 }
 
 const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainShown): Record<string, unknown> => ({
-  ...{ first: first.data, stalled: stalled.data, second: second.data, verify: verify.data },
+  first: first.data,
+  stalled: stalled.data,
+  second: second.data,
+  verify: verify.data,
   drill: drill?.data ?? null,
   members: {
-    ...{ away: members.away.data, whole: members.whole.data },
+    away: members.away.data,
+    whole: members.whole.data,
     verified: Object.fromEntries(Object.entries(members.verified).map(([member, { code }]) => [member, code])),
   },
 });
 
 const restoreNouns = ({ plan, apply, damage, offsets }: RestoreShown): Record<string, unknown> => ({
-  ...{ damage, plan: plan.data, apply: apply.data },
+  damage,
+  plan: plan.data,
+  apply: apply.data,
   offsets: Object.fromEntries(Object.entries(offsets).map(([name, offset]) => [name, String(offset)])),
 });
 

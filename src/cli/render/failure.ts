@@ -6,7 +6,9 @@ export function formatFailure(error: unknown, exit: number): string[] {
   const { name, message, remedy } = describeError(error);
   const [first, ...others] = error instanceof Error && 'lines' in error ? (error.lines as string[]) : [message];
   return [
-    ...[`${name}: ${first}`, ...others, ...(exit === 70 ? getStackLines(error) : [])],
+    `${name}: ${first}`,
+    ...others,
+    ...(exit === 70 ? getStackLines(error) : []),
     ...listCauses(error).flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
     `  ${remedy}`,
   ];

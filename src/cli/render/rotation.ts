@@ -3,7 +3,11 @@ import type { Judged } from '../../features/keys/judge-set.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
 export const rotationNouns = ({ set: { value, sha256 }, proven, missing }: Judged): Record<string, unknown> => ({
-  ...{ node: value.node, set: formatSetId(value.node, value.seq), sealedAt: value.sealedAt, manifest: sha256, proven },
+  node: value.node,
+  set: formatSetId(value.node, value.seq),
+  sealedAt: value.sealedAt,
+  manifest: sha256,
+  proven,
   missing: missing.map(({ what, remedy }) => ({ what, remedy })),
 });
 
@@ -12,7 +16,11 @@ export function safeText({ set: { value, sha256 }, proven }: Judged, key?: strin
   const set = formatSetId(value.node, value.seq);
   return [
     `SAFE_TO_REVOKE: ${set} has ${key === undefined ? `every key of ${value.node}` : `the new key ${key}`}`,
-    ...formatTable([['  sealed', value.sealedAt], ['  manifest', sha256], ...proven.map((url) => ['  proven in', url])]),
+    ...formatTable([
+      ['  sealed', value.sealedAt],
+      ['  manifest', sha256],
+      ...proven.map((url) => ['  proven in', url]),
+    ]),
     'What to do now:',
     '  1. In Canton’s console, deactivate the old key on the synchronizers:',
     '     NODE.topology.owner_to_key_mappings.remove_key(OLD_FINGERPRINT, KeyPurpose.Signing)  // or .Encryption',

@@ -1,7 +1,7 @@
 import { escapeInvisible, toPrintableLine } from '../../core/printable.ts';
-import type { GlobalFlags, CommandResult } from '../command.ts';
-import { toFailureJson, formatFailure } from './failure.ts';
-import { type ProgressView, createPlainProgress } from './progress.ts';
+import type { CommandResult, GlobalFlags } from '../command.ts';
+import { formatFailure, toFailureJson } from './failure.ts';
+import { createPlainProgress, type ProgressView } from './progress.ts';
 
 /** The part of a process stream that this needs. */
 export interface Sink {
@@ -45,7 +45,9 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
     },
     result: ({ exit, code, data: nouns, text, isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...nouns });
-      else for (const line of text) stdout.write(`${isDocument === true ? escapeInvisible(line) : toPrintableLine(line)}\n`);
+      else
+        for (const line of text)
+          stdout.write(`${isDocument === true ? escapeInvisible(line) : toPrintableLine(line)}\n`);
     },
     failure: (error, exit) => {
       for (const line of formatFailure(error, exit)) writeStderr(line);

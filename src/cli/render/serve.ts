@@ -12,7 +12,9 @@ export interface ServedSlot {
 export function servedNouns(slots: readonly ServedSlot[]): Record<string, unknown> {
   return {
     nodes: slots.map(({ node, slot, end }) => ({
-      ...{ node, slot, state: end.state },
+      node,
+      slot,
+      state: end.state,
       ...(end.state === 'running' ? {} : end.run),
       ...(end.state === 'failed' ? { errors: end.errors.map((error) => toFailureJson(error).error) } : {}),
     })),

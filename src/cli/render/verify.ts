@@ -1,10 +1,10 @@
 import { type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
+import { formatBytes } from '../../features/shared/format.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
 import type { MemberReport } from '../../vault/members/verify-deliveries.ts';
 import type { Limit } from '../../vault/verify/limits.ts';
 import type { SetReport, VerifyReport } from '../../vault/verify/verify.ts';
-import { formatBytes } from '../../features/shared/format.ts';
 
 export function verifyNouns(report: VerifyReport, vault: string): Record<string, unknown> {
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;

@@ -396,10 +396,12 @@ export const getAwsRule = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
 export const isDrillAlarm = (name: AwsAlarm): boolean => ['drilled node', 'drills'].includes(getAwsRule(name).each);
 
 /** Path of the alarm's runbook, relative to the package root. */
-export const getRunbookPath = (alarm: AlarmName): string => `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
+export const getRunbookPath = (alarm: AlarmName): string =>
+  `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
 
 /** Counts a node's CloudWatch alarms, which count toward CloudFormation's limit of 500 resources per stack. */
 export function countNodeAlarms({ components }: { readonly components: readonly string[] }): number {
-  const countAlarms = (dimension: AwsRule['each']) => awsAlarms.filter((name) => getAwsRule(name).each === dimension).length;
+  const countAlarms = (dimension: AwsRule['each']) =>
+    awsAlarms.filter((name) => getAwsRule(name).each === dimension).length;
   return countAlarms('component') * components.length + countAlarms('node');
 }

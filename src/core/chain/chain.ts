@@ -137,7 +137,8 @@ export const BLOCKS_PER_FILE = 100_001;
 export const FILES_PER_RUN = 100;
 
 /** Whether a run exported `FILES_PER_RUN` files. If so, blocks may remain, and the next run can start at once. */
-export const hasReachedFileLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean => records.length >= FILES_PER_RUN;
+export const hasReachedFileLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean =>
+  records.length >= FILES_PER_RUN;
 
 /** Splits `start` to `end` into ranges of at most `most` blocks. */
 export function splitBlockRange(start: number, end: number, maxBlocks: number): BlockRange[] {

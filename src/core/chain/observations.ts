@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { attemptFields, Instant, formatSetId } from '../names.ts';
+import { attemptFields, formatSetId, Instant } from '../names.ts';
 import { BlockNumber, type ChainManifest } from './chain.ts';
 
 /** Blocks that exist on the network but that a run does not export. */

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
-import { DAY_SECONDS, createSchedule } from '../schedule.ts';
+import { createSchedule, DAY_SECONDS } from '../schedule.ts';
 
 /** Whether a chain is exported, and how often. */
 export const ChainSettings = z.strictObject({ enabled: z.boolean(), timesADay: z.literal([1, 2, 3, 4]) });
@@ -58,6 +58,7 @@ export function findTickSlot(settings: CurrentSettings, timeZone: string, at: Da
  * sealed, but always later than that run's own slot.
  */
 export function getCatchUpSlot({ slot, sealedAt }: { readonly slot: string; readonly sealedAt: string }): Date {
-  const [slotMs, sealed] = [Date.parse(slot), Date.parse(sealedAt)];
+  const slotMs = Date.parse(slot);
+  const sealed = Date.parse(sealedAt);
   return new Date(Number.isNaN(slotMs) ? sealed : Math.max(sealed, slotMs + 1000));
 }

@@ -1,7 +1,7 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
 import type { CostLine } from './cost.ts';
-import { formatCount, MONTH_SECONDS, countMonthlyRuns, sum } from './month.ts';
+import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { walkStates } from './run-calls.ts';
 
@@ -29,7 +29,8 @@ export const CHAIN_ASSUMPTIONS = {
 /** Label of the cost line for Step Functions and Lambda. */
 export const CHAIN_RUNS = 'Runs over chains';
 
-const [CALL_GIBIBYTES, EXPORT_GIBIBYTES] = [0.5, 1769 / 1024];
+const CALL_GIBIBYTES = 0.5;
+const EXPORT_GIBIBYTES = 1769 / 1024;
 const GIGABYTE = 1e9;
 
 /** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */

@@ -1,9 +1,9 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { getPollIntervalSeconds } from '../snapshots/rds.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
-import { formatCount, MONTH_SECONDS, countMonthlyRuns, sum } from './month.ts';
+import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
-import { type BackupShape, listBackupStates, countVaultRequests } from './run-calls.ts';
+import { type BackupShape, countVaultRequests, listBackupStates } from './run-calls.ts';
 
 /** The inputs of a node's cost estimate. */
 export interface NodeLoad {
@@ -173,7 +173,8 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): Cost
   const kept = (getSizes: (node: NodeLoad) => readonly number[]) =>
     sum(
       nodes,
-      (node) => sum(getSizes(node), (size) => size) * (1 + COST_ASSUMPTIONS.changedShare * Math.max(0, node.setsKept - 1)),
+      (node) =>
+        sum(getSizes(node), (size) => size) * (1 + COST_ASSUMPTIONS.changedShare * Math.max(0, node.setsKept - 1)),
     );
   const gibibytes = kept((node) => node.snapshotGibibytes);
   if (gibibytes === 0) return [];
@@ -185,11 +186,12 @@ function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): Cost
 }
 
 function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
-  const requests = nodes.map((node) => ({ runs: countMonthlyRuns(node), ...countVaultRequests(getBackupShape(node), node.edges) }));
-  const [reads, writes] = [
-    sum(requests, (each) => each.runs * each.reads),
-    sum(requests, (each) => each.runs * each.writes),
-  ];
+  const requests = nodes.map((node) => ({
+    runs: countMonthlyRuns(node),
+    ...countVaultRequests(getBackupShape(node), node.edges),
+  }));
+  const reads = sum(requests, (each) => each.runs * each.reads);
+  const writes = sum(requests, (each) => each.runs * each.writes);
   const kept = sum(nodes, ({ storedBytes, setsKept }) => storedBytes * setsKept) / GIGABYTE;
   const added = sum(nodes, (node) => countMonthlyRuns(node) * node.storedBytes) / GIGABYTE;
   const stored = kept * prices.s3PerGigabyteMonth;

@@ -40,7 +40,8 @@ export const estimateDeliverySeconds = ({ objects }: Shipment): number =>
   objects / DELIVERY_ASSUMPTIONS.objectsPerSecond + DELIVERY_ASSUMPTIONS.turnSeconds;
 
 /** A receipt is written when it is half full, and at the end of a turn. */
-export const countDeliveryReceipts = ({ objects }: Shipment): number => Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
+export const countDeliveryReceipts = ({ objects }: Shipment): number =>
+  Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
 
 /** States of an execution: three, and two for each further turn. A test compares them with the definition. */
 export const countDeliveryTransitions = (shipment: Shipment): number => 3 + 2 * (countDeliveryTurns(shipment) - 1);

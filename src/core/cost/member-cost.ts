@@ -1,13 +1,13 @@
 import { READ_BACK_DAYS } from '../members/read-back.ts';
 import {
-  POLL_REQUESTS,
-  type Requests,
   countDeliveryReceipts,
   countDeliveryRequests,
-  type Shipment,
-  estimateDeliverySeconds,
   countDeliveryTransitions,
   countDeliveryTurns,
+  estimateDeliverySeconds,
+  POLL_REQUESTS,
+  type Requests,
+  type Shipment,
 } from './member-calls.ts';
 import { formatCount } from './month.ts';
 import type { Prices } from './prices.ts';
@@ -74,7 +74,10 @@ export function estimateMemberCost(load: MemberLoad, ours: Prices, theirs: Price
 }
 
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
-const computeBackfillAndMonth = ({ history, run, runsAMonth }: MemberLoad, of: (shipment: Shipment) => number): Dollars => ({
+const computeBackfillAndMonth = (
+  { history, run, runsAMonth }: MemberLoad,
+  of: (shipment: Shipment) => number,
+): Dollars => ({
   backfill: of(history),
   month: runsAMonth * of(run),
 });
@@ -120,20 +123,22 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
     const { backfill, month } = computeBackfillAndMonth(load, of);
     return { backfill, month: month + readings * of(reading) };
   };
-  const [transitions, turns, seconds] = [countDeliveryTransitions, countDeliveryTurns, estimateDeliverySeconds].map(withReadings) as [
-    Dollars,
-    Dollars,
-    Dollars,
-  ];
+  const [transitions, turns, seconds] = [countDeliveryTransitions, countDeliveryTurns, estimateDeliverySeconds].map(
+    withReadings,
+  ) as [Dollars, Dollars, Dollars];
   const estimateLambdaCost = (kind: keyof Dollars): number =>
     (turns[kind] / 1e6) * prices.lambdaPerMillionCalls +
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;
   const perTransition = prices.stepFunctionsPer1000Transitions / 1000;
   return [
-    ours('Step Functions', `${formatCount(transitions.backfill)} transitions, and ${formatCount(transitions.month)} a month`, {
-      backfill: transitions.backfill * perTransition,
-      month: transitions.month * perTransition,
-    }),
+    ours(
+      'Step Functions',
+      `${formatCount(transitions.backfill)} transitions, and ${formatCount(transitions.month)} a month`,
+      {
+        backfill: transitions.backfill * perTransition,
+        month: transitions.month * perTransition,
+      },
+    ),
     ours('Lambda', `${formatCount(turns.backfill)} turns, and ${formatCount(turns.month)} a month`, {
       backfill: estimateLambdaCost('backfill'),
       month: estimateLambdaCost('month'),
@@ -143,7 +148,8 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
 
 function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
-  const [put, held] = [computeBackfillAndMonth(load, ({ objects }) => objects), (history.bytes + run.bytes * runsAMonth) / GIGABYTE];
+  const put = computeBackfillAndMonth(load, ({ objects }) => objects);
+  const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
   const theirs = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
     payer: 'member',
     what,

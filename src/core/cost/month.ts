@@ -1,7 +1,8 @@
 /** Cost estimates use a month of 30 days. */
 export const MONTH_SECONDS = 30 * 86_400;
 
-export const countMonthlyRuns = ({ everySeconds }: { readonly everySeconds: number }): number => MONTH_SECONDS / everySeconds;
+export const countMonthlyRuns = ({ everySeconds }: { readonly everySeconds: number }): number =>
+  MONTH_SECONDS / everySeconds;
 
 /** Rounds a number and formats it with thousands separators. */
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en-US');

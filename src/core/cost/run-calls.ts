@@ -29,7 +29,8 @@ export function* walkStates(
       const items = scenario.countItems(name, turn);
       for (let item = 0; item < items; item++) yield* walkStates(state.ItemProcessor, scenario, item);
     }
-    if (state.Type === 'Choice') name = state.Choices.find((rule) => scenario.matchesRule(rule, visit))?.Next ?? state.Default;
+    if (state.Type === 'Choice')
+      name = state.Choices.find((rule) => scenario.matchesRule(rule, visit))?.Next ?? state.Default;
     else name = 'Next' in state ? state.Next : undefined;
   }
 }

@@ -64,7 +64,11 @@ const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.len
  * Builds the restore target of a drill. It has the source's instance class, so that the measured time is realistic,
  * but is in the isolated network, with one instance, default parameters and no deletion protection.
  */
-export function buildDrillTarget(snapshot: SnapshotReference, { subnetGroup, securityGroup }: DrillNetwork, digest: Digest) {
+export function buildDrillTarget(
+  snapshot: SnapshotReference,
+  { subnetGroup, securityGroup }: DrillNetwork,
+  digest: Digest,
+) {
   const { instanceClass, serverless } = snapshot.settings;
   const { network, node, component } = snapshot;
   const name = digest(new TextEncoder().encode(`${network}/${node}/${component}`)).slice(0, DIGITS);
@@ -76,8 +80,12 @@ export function buildDrillTarget(snapshot: SnapshotReference, { subnetGroup, sec
       settings: {
         ...(instanceClass !== undefined && { instanceClass }),
         ...(serverless !== undefined && { serverless }),
-        ...{ subnetGroup, securityGroups: [securityGroup], port: DRILL_PORT },
-        ...{ multiAz: false, iamAuthentication: false, deletionProtection: false },
+        subnetGroup,
+        securityGroups: [securityGroup],
+        port: DRILL_PORT,
+        multiAz: false,
+        iamAuthentication: false,
+        deletionProtection: false,
       },
     },
   } satisfies RdsTarget;

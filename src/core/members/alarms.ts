@@ -20,7 +20,10 @@ export const LAG_SECONDS = 6 * 3600;
 const STALL_SECONDS = 2 * 3600;
 
 /** The alarms of one member, each with its message; undefined if it is not raised. */
-export function evaluateMemberAlarms(member: WatchedMember, now: Date): Readonly<Record<MemberAlarm, string | undefined>> {
+export function evaluateMemberAlarms(
+  member: WatchedMember,
+  now: Date,
+): Readonly<Record<MemberAlarm, string | undefined>> {
   const { state, fault, environmentBackupTarget, targetSince, lastReceiptAt } = member;
   const messages: Record<MemberAlarm, string | undefined> = {
     MEMBER_SUSPENDED: undefined,
@@ -38,7 +41,8 @@ export function evaluateMemberAlarms(member: WatchedMember, now: Date): Readonly
   // Files from before it became a target may take long to deliver, as long as there is progress.
   if (Date.parse(oldest) < Date.parse(targetSince)) {
     const lastProgressAt = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
-    if (getAgeSeconds(lastProgressAt) > STALL_SECONDS) messages.BACKFILL_STALLED = `nothing was delivered since ${lastProgressAt}${why}`;
+    if (getAgeSeconds(lastProgressAt) > STALL_SECONDS)
+      messages.BACKFILL_STALLED = `nothing was delivered since ${lastProgressAt}${why}`;
   } else if (getAgeSeconds(oldest) > LAG_SECONDS) {
     messages.MEMBER_LAGS = `it is missing what was sealed at ${oldest}${why}`;
   }

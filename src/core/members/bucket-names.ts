@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { KEY_ARN, getRegionPartition, REGION } from '../partitions.ts';
+import { getRegionPartition, KEY_ARN, REGION } from '../partitions.ts';
 import type { BucketDestination } from './destination.ts';
 import type { MemberFault } from './members.ts';
 
@@ -20,7 +20,9 @@ const ACCOUNT_REGIONAL_NAME = new RegExp(`-(?<account>\\d{12})-(?<region>${REGIO
 
 /** Validates the bucket details that a member submits, without a network call. */
 export function validateBucketClaim(claim: BucketClaim): readonly MemberFault[] {
-  return [validateBucketName(claim), validateRegion(claim), validateKeyArn(claim)].filter((fault) => fault !== undefined);
+  return [validateBucketName(claim), validateRegion(claim), validateKeyArn(claim)].filter(
+    (fault) => fault !== undefined,
+  );
 }
 
 function validateBucketName({ bucket, account, region }: BucketClaim): MemberFault | undefined {
@@ -54,7 +56,9 @@ function validateRegion({ region, otherServer, partition = 'aws' }: BucketClaim)
 function validateKeyArn({ kmsKey, account, region }: BucketClaim): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
-  return key?.['account'] === account && key['region'] === region ? undefined : createAnotherKeyFault(kmsKey, account, region);
+  return key?.['account'] === account && key['region'] === region
+    ? undefined
+    : createAnotherKeyFault(kmsKey, account, region);
 }
 
 const createAnotherKeyFault = (key: string, account: string, region: string): MemberFault => ({

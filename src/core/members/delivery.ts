@@ -68,7 +68,8 @@ export type Cursor = z.infer<typeof Cursor>;
 export const getFilesReach = (cursor: Cursor | undefined): Reach | undefined =>
   cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
 
-export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean => chains?.includes(node) ?? true;
+export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean =>
+  chains?.includes(node) ?? true;
 
 export const wantsChainFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
 

@@ -3,7 +3,7 @@ import { defineError } from '../errors.ts';
 import { Instant, NetworkName, Sha256 } from '../names.ts';
 import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
-import { scheduleNextRetry, scheduleImmediateRetry } from './retry.ts';
+import { scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
 
 /** An organisation with a bucket of its own. Lower-case letters, digits and hyphens, at most 40. */
 export const MemberId = z
@@ -137,21 +137,39 @@ const deriveHealthyState = ({ destination, check, environmentBackupTarget }: Mem
  * `resume` after a passed check, or a new registration, which discards earlier deliveries. The exception is a missing
  * disk: a passed check ends that suspension, because the test file shows that it is the same disk.
  */
-export function applyMemberAction(before: Member | undefined, action: MemberAction, n: number, now: Date): MemberFields {
-  const current: MemberFields = before === undefined ? INITIAL_FIELDS : { ...INITIAL_FIELDS, ...pickMemberFields(before) };
-  if (current.state === 'left' && !['invite', 'register', 'leave'].includes(action.what)) throw createActionRefusedError(before, action);
+export function applyMemberAction(
+  before: Member | undefined,
+  action: MemberAction,
+  n: number,
+  now: Date,
+): MemberFields {
+  const current: MemberFields =
+    before === undefined ? INITIAL_FIELDS : { ...INITIAL_FIELDS, ...pickMemberFields(before) };
+  if (current.state === 'left' && !['invite', 'register', 'leave'].includes(action.what))
+    throw createActionRefusedError(before, action);
   if ('since' in action && action.since !== undefined && action.since !== current.since) {
     throw createActionRefusedError(before, action, 'another destination was registered meanwhile');
   }
-  if ((action.what === 'ask' || action.what === 'check') && current.destination === null) throw createActionRefusedError(before, action);
+  if ((action.what === 'ask' || action.what === 'check') && current.destination === null)
+    throw createActionRefusedError(before, action);
   const at = Instant.parse(now.toISOString());
   switch (action.what) {
     case 'invite':
       return current.state === 'left' ? INITIAL_FIELDS : current;
     case 'register':
-      return { ...INITIAL_FIELDS, chains: current.chains, chainFiles: current.chainFiles, destination: action.destination, since: n };
+      return {
+        ...INITIAL_FIELDS,
+        chains: current.chains,
+        chainFiles: current.chainFiles,
+        destination: action.destination,
+        since: n,
+      };
     case 'ask':
-      return { ...current, retry: scheduleImmediateRetry(current.retry, now), ...(!isCheckWanted(current) && { checkAsked: at }) };
+      return {
+        ...current,
+        retry: scheduleImmediateRetry(current.retry, now),
+        ...(!isCheckWanted(current) && { checkAsked: at }),
+      };
     case 'check':
       return applyCheckReport(current, action.report);
     case 'set':
@@ -188,7 +206,8 @@ function applyCheckReport(current: MemberFields, found: CheckReport): MemberFiel
   const checked = { ...rest, check: report, ...(wasSound && { wasSound }) };
   const [fault] = report.faults;
   if (current.state === 'suspended' && (fault !== undefined || !isSuspendedForMissingDisk(current))) return checked;
-  if (fault === undefined) return current.state === 'degraded' ? checked : withDerivedState({ ...checked, fault: null });
+  if (fault === undefined)
+    return current.state === 'degraded' ? checked : withDerivedState({ ...checked, fault: null });
   if (current.state === 'invited') return { ...checked, fault: null };
   return { ...checked, state: 'suspended', fault, retry: null };
 }
@@ -196,9 +215,11 @@ function applyCheckReport(current: MemberFields, found: CheckReport): MemberFiel
 function applyMemberOptions(current: MemberFields, options: Partial<MemberOptions>, at: Instant): MemberFields {
   const { environmentBackupTarget = current.environmentBackupTarget, chains = current.chains } = options;
   const chainFiles: false | undefined = (options.chainFiles ?? current.chainFiles) === false ? false : undefined;
-  const wantsMore = current.chains !== null && (chains === null || chains.some((each) => !current.chains?.includes(each)));
+  const wantsMore =
+    current.chains !== null && (chains === null || chains.some((each) => !current.chains?.includes(each)));
   // A member that now subscribes to more counts as a new target, because the backfill may take long.
-  const keepsTargetSince = current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false);
+  const keepsTargetSince =
+    current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false);
   const targetSince = environmentBackupTarget ? (keepsTargetSince ? current.targetSince : at) : null;
   const set = { ...current, environmentBackupTarget, targetSince, chains, chainFiles };
   return current.state === 'suspended' || current.state === 'degraded' ? set : withDerivedState(set);
@@ -225,7 +246,11 @@ function applyDeparture(current: MemberFields, byItself: boolean): MemberFields 
 const DISK_FAULTS = ['NO_SUCH_FOLDER', 'ANOTHER_FOLDER', 'NOT_WRITABLE'];
 
 /** Whether a member is suspended because its disk is missing. The disk may come back. */
-export const isSuspendedForMissingDisk = ({ state, destination, fault }: Pick<MemberFields, 'state' | 'destination' | 'fault'>): boolean =>
+export const isSuspendedForMissingDisk = ({
+  state,
+  destination,
+  fault,
+}: Pick<MemberFields, 'state' | 'destination' | 'fault'>): boolean =>
   state === 'suspended' && destination?.kind === 'folder' && DISK_FAULTS.includes(fault?.name ?? '');
 
 const isManualSuspension = (fault: MemberFault | null): boolean => fault?.name === SUSPENDED_BY_HAND;
@@ -261,4 +286,5 @@ const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isCheckDue = (member: Member, now: Date): boolean =>
-  isCheckWanted(member) || (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);
+  isCheckWanted(member) ||
+  (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);

@@ -6,9 +6,14 @@ export const MEMBERS_PER_PAGE = 40;
 export const MAX_MEMBER_PAGES = 100;
 
 /** Splits members into pages, sorted by name. `more`: some did not fit. */
-export function paginateMembers(members: readonly MemberId[]): { readonly pages: MemberId[][]; readonly more: boolean } {
+export function paginateMembers(members: readonly MemberId[]): {
+  readonly pages: MemberId[][];
+  readonly more: boolean;
+} {
   const inOrder = members.toSorted();
   const count = Math.min(MAX_MEMBER_PAGES, Math.ceil(inOrder.length / MEMBERS_PER_PAGE));
-  const pages = Array.from({ length: count }, (_, n) => inOrder.slice(n * MEMBERS_PER_PAGE, (n + 1) * MEMBERS_PER_PAGE));
+  const pages = Array.from({ length: count }, (_, n) =>
+    inOrder.slice(n * MEMBERS_PER_PAGE, (n + 1) * MEMBERS_PER_PAGE),
+  );
   return { pages, more: inOrder.length > MAX_MEMBER_PAGES * MEMBERS_PER_PAGE };
 }

@@ -1,7 +1,12 @@
 import { getDeliveryRoleName } from '../deployed-names.ts';
 import { getMemberPrefix } from '../names.ts';
 import { buildViaServicePattern } from '../partitions.ts';
-import { buildHttpsOnlyStatement, buildWriteOnceStatement, type PolicyDocument, type Statement } from './bucket-policy.ts';
+import {
+  buildHttpsOnlyStatement,
+  buildWriteOnceStatement,
+  type PolicyDocument,
+  type Statement,
+} from './bucket-policy.ts';
 
 /** Who may deliver to a member, and where. Texts may have placeholders for a template, such as `${AWS::Region}`. */
 export interface MemberAccess {
@@ -31,7 +36,9 @@ export const buildDeliveryRoleArn = ({
 }: Pick<MemberAccess, 'network' | 'operatorAccount' | 'operatorRegion' | 'partition'>): string =>
   `arn:${partition}:iam::${operatorAccount}:role/${getDeliveryRoleName(network, operatorRegion)}`;
 
-const buildAccountPrincipal = (account: string, partition = 'aws') => ({ AWS: `arn:${partition}:iam::${account}:root` });
+const buildAccountPrincipal = (account: string, partition = 'aws') => ({
+  AWS: `arn:${partition}:iam::${account}:root`,
+});
 
 const buildPolicyDocument = (Statement: readonly Statement[]): PolicyDocument => ({ Version: '2012-10-17', Statement });
 
@@ -57,7 +64,10 @@ export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
     buildHttpsOnlyStatement(bucket),
     buildRoleStatement('DeliveryAdds', 'Allow', { Action: adds, Resource: objects }),
     ...readsBack.map((Action) => buildRoleStatement('DeliveryReadsBack', 'Allow', { Action, Resource: objects })),
-    buildRoleStatement('DeliveryDoesNothingElse', 'Deny', { NotAction: allowedActions, Resource: [bucket, `${bucket}/*`] }),
+    buildRoleStatement('DeliveryDoesNothingElse', 'Deny', {
+      NotAction: allowedActions,
+      Resource: [bucket, `${bucket}/*`],
+    }),
     buildRoleStatement('DeliveryGoesNowhereElse', 'Deny', { Action: allowedActions, NotResource: objects }),
     buildWriteOnceStatement(objects),
     ...buildEncryptionStatements(objects, access.keyArn),
@@ -105,7 +115,10 @@ function buildEncryptionStatements(objects: string, keyArn: string | undefined):
   });
   return [
     deny('NoOtherEncryption', { ...requireHeader(SSE_HEADER), StringNotEquals: own }),
-    deny('NoOtherKey', { ...requireHeader(SSE_KMS_KEY_HEADER), ...(keyArn && { StringNotEquals: { [SSE_KMS_KEY_HEADER]: keyArn } }) }),
+    deny('NoOtherKey', {
+      ...requireHeader(SSE_KMS_KEY_HEADER),
+      ...(keyArn && { StringNotEquals: { [SSE_KMS_KEY_HEADER]: keyArn } }),
+    }),
     deny('NoKeyOfTheWriter', requireHeader(SSE_CUSTOMER_HEADER)),
   ];
 }
@@ -134,7 +147,10 @@ export function buildMemberKeyStatement(access: MemberAccess, region: string): S
 }
 
 /** Builds the policy of a bucket's new key: the member controls it, and we get only `buildMemberKeyStatement`. */
-export const buildMemberKeyPolicy = (access: MemberAccess, place: { readonly account: string; readonly region: string }) =>
+export const buildMemberKeyPolicy = (
+  access: MemberAccess,
+  place: { readonly account: string; readonly region: string },
+) =>
   buildPolicyDocument([
     {
       Sid: 'MemberRules',

@@ -68,4 +68,5 @@ export function findNextReadBackPosition(newest: ReadBack | undefined, now: Date
 const PAUSE_MS = 50 * 60_000;
 
 export const isReadBackDue = (newest: ReadBack | undefined, now: Date): boolean =>
-  findNextReadBackPosition(newest, now) !== undefined && (newest === undefined || now.getTime() - Date.parse(newest.at) >= PAUSE_MS);
+  findNextReadBackPosition(newest, now) !== undefined &&
+  (newest === undefined || now.getTime() - Date.parse(newest.at) >= PAUSE_MS);

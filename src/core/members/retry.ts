@@ -14,7 +14,10 @@ const computeBackoffSeconds = (failures: number): number => Math.min(60 * 2 ** (
 
 export function scheduleNextRetry(before: Retry | null, now: Date): Retry {
   const failures = (before?.failures ?? 0) + 1;
-  return { failures, at: Instant.parse(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000).toISOString()) };
+  return {
+    failures,
+    at: Instant.parse(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000).toISOString()),
+  };
 }
 
 /** Cancels the backoff so that the next delivery retries. Used when a user requests a check. */

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { NetworkName } from '../names.ts';
 import { KEY_ARN, REGION } from '../partitions.ts';
 import type { PolicyDocument } from './bucket-policy.ts';
-import { type MemberAccess, buildMemberKeyPolicy, buildMemberBucketPolicy } from './policy.ts';
+import { buildMemberBucketPolicy, buildMemberKeyPolicy, type MemberAccess } from './policy.ts';
 
 /** Unfinished uploads cost money, and no listing shows them. */
 export const ABORT_UPLOADS_AFTER_DAYS = 7;

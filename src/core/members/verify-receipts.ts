@@ -1,7 +1,8 @@
 import type { BlockRef } from '../chain/chain.ts';
 import type { Instant, Sha256 } from '../names.ts';
-import { type Finding, createViolation } from '../proof.ts';
+import { createViolation, type Finding } from '../proof.ts';
 import {
+  addDeliveryTotals,
   type Cursor,
   type Delivered,
   type DeliveryReceipt,
@@ -9,7 +10,6 @@ import {
   getFilesReach,
   NOTHING_DELIVERED,
   type Reach,
-  addDeliveryTotals,
 } from './delivery.ts';
 import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
 
@@ -48,18 +48,28 @@ export interface ReceiptContext {
 }
 
 /** Builds the context that follows a valid receipt, assuming that the member has no objects beyond its cursors. */
-export function buildReceiptContext(receipt: DeliveryReceipt, { objects }: DeliverableIndex, units: readonly ManifestUnit[]): ReceiptContext {
+export function buildReceiptContext(
+  receipt: DeliveryReceipt,
+  { objects }: DeliverableIndex,
+  units: readonly ManifestUnit[],
+): ReceiptContext {
   const deliveredObjects = new Set<DeliverableObject>(receipt.trust.flatMap((key) => objects.get(key) ?? []));
   for (const { node, seq, objects: added } of units) {
     const cursor = receipt.cursors[node];
-    const [files, others] = [getFilesReach(cursor)?.seq ?? 0, cursor?.seq ?? 0];
+    const files = getFilesReach(cursor)?.seq ?? 0;
+    const others = cursor?.seq ?? 0;
     for (const each of added) if (seq <= (each.kind === 'file' ? files : others)) deliveredObjects.add(each);
   }
   return { before: receipt, known: true, deliveredObjects, isComplete: true };
 }
 
 /** Compares a receipt with the vault's history and with the receipts before it. */
-export function verifyDeliveryReceipt(key: string, value: DeliveryReceipt, context: ReceiptContext, shared: DeliverableIndex): Finding[] {
+export function verifyDeliveryReceipt(
+  key: string,
+  value: DeliveryReceipt,
+  context: ReceiptContext,
+  shared: DeliverableIndex,
+): Finding[] {
   return [
     ...verifyDeliveredObjects(key, value, context.deliveredObjects, shared),
     ...verifyCursors(key, value, context, shared),
@@ -69,7 +79,12 @@ export function verifyDeliveryReceipt(key: string, value: DeliveryReceipt, conte
   ];
 }
 
-function verifyDeliveredObjects(about: string, { delivered }: DeliveryReceipt, deliveredObjects: Set<DeliverableObject>, shared: DeliverableIndex): Finding[] {
+function verifyDeliveredObjects(
+  about: string,
+  { delivered }: DeliveryReceipt,
+  deliveredObjects: Set<DeliverableObject>,
+  shared: DeliverableIndex,
+): Finding[] {
   const [wrong, twice, unknown]: [string[], string[], string[]] = [[], [], []];
   for (const { key, size, sha256, kind } of delivered) {
     const listed = shared.objects.get(key);
@@ -108,7 +123,12 @@ const isSameReach = (a: Reach, b: Reach | null | undefined): boolean =>
   a.seq === b?.seq && a.sha256 === b.sha256 && a.sealedAt === b.sealedAt && a.block === b.block;
 
 /** A cursor must not go back, must be a manifest of the history, and every object before it must be in a receipt. */
-function verifyCursors(about: string, value: DeliveryReceipt, { before, deliveredObjects, isComplete }: ReceiptContext, shared: DeliverableIndex) {
+function verifyCursors(
+  about: string,
+  value: DeliveryReceipt,
+  { before, deliveredObjects, isComplete }: ReceiptContext,
+  shared: DeliverableIndex,
+) {
   const found: Finding[] = [];
   const wrong = (text: string) => void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
   for (const [node, old] of Object.entries(before?.cursors ?? {})) {

@@ -1,6 +1,6 @@
-import { buildLinks, type Part, describeStateConflict } from '../restore/fit.ts';
+import { buildLinks, describeStateConflict, type Part } from '../restore/fit.ts';
 import { listAffectedParts } from '../restore/network-plan.ts';
-import { type Statement, formatStatement } from '../restore/takeover.ts';
+import { formatStatement, type Statement } from '../restore/takeover.ts';
 import type { Invariant, Reading } from '../sets/positions.ts';
 
 /** The state that a PostgreSQL standby reports. */
@@ -72,7 +72,8 @@ export function assessFailover(successors: readonly Successor[], invariants: rea
   );
   const links = buildLinks(parts, invariants);
   const forks = links.flatMap(({ lower, upper, findConflict }) => {
-    const [reader = '', source = ''] = [parts[lower]?.id, parts[upper]?.id];
+    const reader = parts[lower]?.id ?? '';
+    const source = parts[upper]?.id ?? '';
     const found = findConflict(0, 0);
     return found === undefined ? [] : [{ reader, text: `${reader}: ${describeStateConflict(found, 'lower', source)}` }];
   });

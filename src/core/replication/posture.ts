@@ -124,12 +124,20 @@ export function listReplicationConcerns(part: Replicated, all: readonly Replicat
   const readers = mode === 'asynchronous' || mode === 'unknown' ? listRemoteReaders(part, all) : [];
   if (mode === 'unknown') {
     if (!isSource && declared === undefined && readers.length === 0) return [];
-    return createConcern('unknown', `its replication is not known: ${why}`, 'Let a superuser GRANT pg_monitor TO this user.');
+    return createConcern(
+      'unknown',
+      `its replication is not known: ${why}`,
+      'Let a superuser GRANT pg_monitor TO this user.',
+    );
   }
   if (declared !== undefined && declared !== mode) {
     const standby = (declared === 'synchronous' ? found.toSynchronous : undefined) ?? 'Start its standby.';
     const remedy = `${mode === 'none' ? standby : 'Correct its server.'} Or correct \`replication\`.`;
-    return createConcern('fail', `the config says ${MODE_LABELS[declared]}, but it has ${MODE_LABELS[mode]} (${why})`, remedy);
+    return createConcern(
+      'fail',
+      `the config says ${MODE_LABELS[declared]}, but it has ${MODE_LABELS[mode]} (${why})`,
+      remedy,
+    );
   }
   if (declared !== undefined || readers.length === 0) return [];
   const remedy = `${buildSynchronousRemedy(found)} Or declare it with \`replication: { mode: asynchronous }\`.`;

@@ -19,7 +19,11 @@ export interface RdsReplicationInfo {
  * How a database in RDS replicates. Undefined for an engine that is not PostgreSQL. Read replicas usually serve reports, and
  * count as standbys only if the config says so.
  */
-export function detectRdsReplication({ kind, id }: RdsDatabaseRef, info: RdsReplicationInfo, declared: Mode | undefined): DetectedReplication | undefined {
+export function detectRdsReplication(
+  { kind, id }: RdsDatabaseRef,
+  info: RdsReplicationInfo,
+  declared: Mode | undefined,
+): DetectedReplication | undefined {
   const { engine, multiAz, replicas } = info;
   if (!engine.includes('postgres')) return undefined;
   if (engine.startsWith('aurora'))

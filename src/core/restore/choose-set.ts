@@ -88,7 +88,11 @@ export function chooseSet<C extends Candidate>(candidates: readonly C[], options
   return fitting.ok ? fitting : chooseNewest(newestFirst, options, false);
 }
 
-function chooseNewest<C extends Candidate>(newestFirst: readonly C[], options: ChooseSetOptions, mustFit: boolean): Choice<C> {
+function chooseNewest<C extends Candidate>(
+  newestFirst: readonly C[],
+  options: ChooseSetOptions,
+  mustFit: boolean,
+): Choice<C> {
   const passedOver: PassedOver[] = [];
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
@@ -110,7 +114,11 @@ function findRequiredAcceptance(id: string, against: readonly Objection[]): Acce
   return accept.length > 0 && accept.length === against.length ? { id, accept } : undefined;
 }
 
-function chooseNamed<C extends Candidate>(newestFirst: readonly C[], named: string, options: ChooseSetOptions): Choice<C> {
+function chooseNamed<C extends Candidate>(
+  newestFirst: readonly C[],
+  named: string,
+  options: ChooseSetOptions,
+): Choice<C> {
   const chosen = newestFirst.find(({ id }) => id === named);
   if (chosen === undefined) {
     return { ok: false, hazards: [{ hazard: 'absent', why: `there is no set ${named}` }], passedOver: [] };
@@ -161,8 +169,10 @@ export function listWaived(set: Candidate, { now, policy }: ChooseSetOptions): {
 }
 
 /** The last moment at which a state from `takenAt` is not too old. */
-export const getUsableDeadline = (takenAt: string, { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>): Date =>
-  new Date(Date.parse(takenAt) + maxAgeDays * 24 * HOUR_MS);
+export const getUsableDeadline = (
+  takenAt: string,
+  { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,
+): Date => new Date(Date.parse(takenAt) + maxAgeDays * 24 * HOUR_MS);
 
 /** The objection to a state from `takenAt` if it is too old. An unreadable date counts as too old. */
 export function checkAgeLimit(takenAt: string, now: Date, policy: ChooseSetOptions['policy']): Objection | undefined {

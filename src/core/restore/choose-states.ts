@@ -1,5 +1,5 @@
 import type { Invariant } from '../sets/positions.ts';
-import { type Choice, type Link, buildLinks, type Part, describeStateConflict } from './fit.ts';
+import { buildLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
 import { includeReaders } from './network-plan.ts';
 
 /** The state that was chosen for one component. */
@@ -90,7 +90,11 @@ function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): read
 }
 
 /** Lists each component's eligible states. A surviving component with no lost source keeps only its current one. */
-function listCandidateStates(parts: readonly Part[], links: readonly Link[], order: readonly number[]): CandidateStates {
+function listCandidateStates(
+  parts: readonly Part[],
+  links: readonly Link[],
+  order: readonly number[],
+): CandidateStates {
   const unsteady = new Set<number>();
   const open: number[][] = parts.map(() => []);
   for (const index of order) {
@@ -104,7 +108,12 @@ function listCandidateStates(parts: readonly Part[], links: readonly Link[], ord
 }
 
 /** One state for each part that is not left out. Undefined if there is no such choice. */
-function solve(candidates: CandidateStates, links: readonly Link[], order: readonly number[], changed?: number): CandidateStates | undefined {
+function solve(
+  candidates: CandidateStates,
+  links: readonly Link[],
+  order: readonly number[],
+  changed?: number,
+): CandidateStates | undefined {
   const open = propagateConstraints(candidates, links, changed);
   if (open === undefined) return undefined;
   const next = order.find((index) => (open[index]?.length ?? 0) > 1);
@@ -120,7 +129,11 @@ function solve(candidates: CandidateStates, links: readonly Link[], order: reado
  * Removes each state that fits with no state of another part, until nothing changes. Undefined if a part has none left.
  * Where the links form a tree, as around one sequencer, `solve` then needs no second try.
  */
-function propagateConstraints(candidates: CandidateStates, links: readonly Link[], changed?: number): CandidateStates | undefined {
+function propagateConstraints(
+  candidates: CandidateStates,
+  links: readonly Link[],
+  changed?: number,
+): CandidateStates | undefined {
   if (candidates.some((states) => states?.length === 0)) return undefined;
   const open = [...candidates];
   const waiting = new Set(changed === undefined ? open.keys() : [changed]);
@@ -129,7 +142,8 @@ function propagateConstraints(candidates: CandidateStates, links: readonly Link[
     for (const { lower, upper, findConflict } of links) {
       if (lower !== source && upper !== source) continue;
       const target = lower === source ? upper : lower;
-      const [states, others] = [open[target], open[source]];
+      const states = open[target];
+      const others = open[source];
       if (states === undefined || others === undefined) continue;
       const kept = filterCompatibleStates(states, others, (state, other) => {
         return (target === lower ? findConflict(state, other) : findConflict(other, state)) === undefined;

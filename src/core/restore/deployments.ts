@@ -1,4 +1,4 @@
-import { quoteShellPath, quoteShellArg } from '../shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
 import type { Command, DeploymentSteps } from './plan.ts';
 
 /** How a node is deployed, from the config. */
@@ -34,13 +34,19 @@ interface DeploymentContext {
  * Builds the commands to run before and after a restore, in order. None changes the working directory. For an unknown
  * deployment they are shell comments with manual instructions.
  */
-export function buildDeploymentSteps(deployment: Deployment | undefined, deploymentContext: DeploymentContext = {}): DeploymentSteps {
+export function buildDeploymentSteps(
+  deployment: Deployment | undefined,
+  deploymentContext: DeploymentContext = {},
+): DeploymentSteps {
   const { kind, stop, start } = buildNodeSteps(deployment, deploymentContext);
   const backups = buildBackupScheduleSteps(deploymentContext.backups);
   return { kind, stop: [backups.stop, ...stop], start: [...start, ...backups.start] };
 }
 
-function buildNodeSteps(deployment: Deployment | undefined, { environment, steps }: DeploymentContext): DeploymentSteps {
+function buildNodeSteps(
+  deployment: Deployment | undefined,
+  { environment, steps }: DeploymentContext,
+): DeploymentSteps {
   if (deployment === undefined) return { ...unknownDeployment, ...steps };
   return 'compose' in deployment
     ? buildComposeSteps(deployment.compose, environment ?? {})
@@ -49,7 +55,10 @@ function buildNodeSteps(deployment: Deployment | undefined, { environment, steps
 
 const STOP_WHY = 'a newer set would make this plan outdated';
 
-function buildBackupScheduleSteps(backups: DeploymentContext['backups']): { readonly stop: Command; readonly start: Command[] } {
+function buildBackupScheduleSteps(backups: DeploymentContext['backups']): {
+  readonly stop: Command;
+  readonly start: Command[];
+} {
   if (backups === 'aws') {
     return {
       stop: { run: '# disable the schedule of this node in EventBridge Scheduler', why: STOP_WHY },
@@ -83,7 +92,10 @@ function buildComposeSteps(
   environment: Readonly<Record<string, string>>,
 ): DeploymentSteps {
   const service = quoteShellArg(node.postgresService);
-  const runInNodeDir = (run: string, why: string): Command => ({ run: `(cd ${quoteShellPath(node.dir)} && ${run})`, why });
+  const runInNodeDir = (run: string, why: string): Command => ({
+    run: `(cd ${quoteShellPath(node.dir)} && ${run})`,
+    why,
+  });
   const set = Object.entries(environment).map(([name, value]) => `${name}=${quoteShellArg(value)} `);
   const compose = `${set.join('')}docker compose`;
   // Over TCP: while the image's entrypoint creates databases, PostgreSQL answers only on its socket.

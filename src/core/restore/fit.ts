@@ -1,13 +1,13 @@
 import {
-  toKnownReading,
   type Counter,
   findPruningBound,
+  formatMicrosAsSeconds,
   type Invariant,
   type Reading,
   readsAnotherSource,
-  formatMicrosAsSeconds,
+  toKnownReading,
 } from '../sets/positions.ts';
-import { type Branch, type EarlierRestore, type Timeline, buildTimeline, type BranchStart } from './timeline.ts';
+import { type Branch, type BranchStart, buildTimeline, type EarlierRestore, type Timeline } from './timeline.ts';
 
 /** What a component can be after a restore. */
 export type Choice =
@@ -129,7 +129,8 @@ interface Upgrades {
 
 /** Creates the conflict check for a pair. Undefined if they share no scope, as with different synchronizers. */
 function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link['findConflict'] | undefined {
-  const [lower, upper] = [one.part, other.part];
+  const lower = one.part;
+  const upper = other.part;
   const timeline = buildPartTimeline(upper);
   const lanes = [...buildSharedLanes(one, other), ...buildUpgradeLanes(one, other, upgrades)];
   const isRead = ({ reading }: State) => reading?.status === 'known';
@@ -137,17 +138,22 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
   if (areRead && lanes.length === 0) return undefined;
   const lowerTimeline = buildPartTimeline(lower);
   return (below, above) => {
-    const [mine, theirs] = [lower.states[below], upper.states[above]];
+    const mine = lower.states[below];
+    const theirs = upper.states[above];
     if (mine === undefined || theirs === undefined) throw new RangeError(`no state ${below} or ${above}`);
-    if (readsAnotherSource(mine.reading, theirs.reading)) return findForeignSourceConflict(lower, mine, upgrades.others);
+    if (readsAnotherSource(mine.reading, theirs.reading))
+      return findForeignSourceConflict(lower, mine, upgrades.others);
     if (!areRead && !(isRead(mine) && isRead(theirs))) {
       const reader = { ...one, timeline: lowerTimeline };
       return (
-        findTimeConflict(mine, theirs, timeline) ?? findPruningConflictByTime(mine, theirs) ?? findMissedRestore(reader, mine, theirs, timeline)
+        findTimeConflict(mine, theirs, timeline) ??
+        findPruningConflictByTime(mine, theirs) ??
+        findMissedRestore(reader, mine, theirs, timeline)
       );
     }
     for (const lane of lanes) {
-      if (hasLeftScope(lane, upper, above) && upgrades.others.some((each) => isServingScope(each, lane.scope))) continue;
+      if (hasLeftScope(lane, upper, above) && upgrades.others.some((each) => isServingScope(each, lane.scope)))
+        continue;
       const history = { states: upper.states, timeline, counter: other.counter };
       const found =
         findPositionConflict(lane, [below, mine], [above, theirs], history) ??
@@ -167,8 +173,14 @@ interface SourceHistory {
   readonly counter: string;
 }
 
-function findPositionConflict(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed, history: SourceHistory): StateConflict | undefined {
-  const [value, limit] = [lane.lower[below], lane.upper[above]];
+function findPositionConflict(
+  lane: Lane,
+  [below, mine]: Indexed,
+  [above, theirs]: Indexed,
+  history: SourceHistory,
+): StateConflict | undefined {
+  const value = lane.lower[below];
+  const limit = lane.upper[above];
   if (value === undefined) return undefined;
   if (limit === undefined) return { kind: 'absent', scope: lane.scope };
   if (value > limit) return { kind: 'ahead', by: value - limit, unit: lane.unit };
@@ -178,7 +190,8 @@ function findPositionConflict(lane: Lane, [below, mine]: Indexed, [above, theirs
     const common = findBranchPosition(divergence, lane, history);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
-  const [from, to] = [Math.min(mine.at, theirs.at), Math.max(mine.at, theirs.at)];
+  const from = Math.min(mine.at, theirs.at);
+  const to = Math.max(mine.at, theirs.at);
   const isUndone = lane.drops.some((drop) => {
     const isBetween = from < drop.at && drop.at < to;
     return isBetween && drop.value < value && history.timeline.findDivergence(drop.at, to) === undefined;
@@ -187,7 +200,11 @@ function findPositionConflict(lane: Lane, [below, mine]: Indexed, [above, theirs
 }
 
 /** Reports a reader of the wrong source, unless it has no `reads` and belongs to another source of its node. */
-function findForeignSourceConflict(reader: Part, { reading }: State, others: readonly Side[]): StateConflict | undefined {
+function findForeignSourceConflict(
+  reader: Part,
+  { reading }: State,
+  others: readonly Side[],
+): StateConflict | undefined {
   const sources = toKnownReading(reading)?.readsFrom ?? [];
   const isNamed = (state: State) => sources.includes(toKnownReading(state.reading)?.identity ?? '');
   const hasSource = others.some(({ part }) => part.node === reader.node && part.states.some(isNamed));
@@ -224,7 +241,12 @@ interface Follower extends Side {
 }
 
 /** A reader keeps the events that a restore of its source has undone, also in later captures, until it goes back too. */
-function findMissedRestore(reader: Follower, mine: State, theirs: State, sourceTimeline: Timeline): StateConflict | undefined {
+function findMissedRestore(
+  reader: Follower,
+  mine: State,
+  theirs: State,
+  sourceTimeline: Timeline,
+): StateConflict | undefined {
   if (mine.choice.kind === 'stay' && theirs.choice.kind === 'stay') return undefined;
   const { part, timeline } = reader;
   const laterRestores = (part.restored ?? []).flatMap(({ at }) =>
@@ -260,7 +282,12 @@ const EVENT_EARLY_MS = 60_000;
  * Whether the reader has an event that a restore of its source undid. It keeps such events, also in new sets, until it
  * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
-function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [State, State], history: SourceHistory): boolean {
+function hasUndoneEvent(
+  lane: Lane,
+  value: bigint,
+  [mine, theirs]: readonly [State, State],
+  history: SourceHistory,
+): boolean {
   if (lane.unit !== 'microseconds') return false;
   const made = Math.min(Number(value) / 1000, mine.at);
   const left = history.timeline.findBranchExit(made, theirs.at);
@@ -271,7 +298,11 @@ function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [Sta
 }
 
 /** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
-function findBranchPosition({ set, position }: Branch, { upper, scope }: Lane, { states, counter }: SourceHistory): bigint | undefined {
+function findBranchPosition(
+  { set, position }: Branch,
+  { upper, scope }: Lane,
+  { states, counter }: SourceHistory,
+): bigint | undefined {
   if (set !== undefined) return upper[findSetIndex(states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return found && BigInt(found.value);
@@ -327,7 +358,10 @@ const isServingScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
 /** A part's positions by scope. */
-function groupPositionsByScope({ states }: Part, counter: string): Map<string, { unit: Counter['unit']; values: Positions }> {
+function groupPositionsByScope(
+  { states }: Part,
+  counter: string,
+): Map<string, { unit: Counter['unit']; values: Positions }> {
   const found = new Map<string, { unit: Counter['unit']; values: (bigint | undefined)[] }>();
   for (const [index, { reading }] of states.entries()) {
     if (reading?.status !== 'known') continue;
@@ -352,7 +386,9 @@ function findPositionDrops(part: Part, values: Positions): Lane['drops'] {
     .toSorted((a, b) => a.at - b.at);
   return seen.filter(({ at, value }, index) => {
     const before = seen[index - 1];
-    return before !== undefined && value < before.value && timeline.getBranchIndex(before.at) === timeline.getBranchIndex(at);
+    return (
+      before !== undefined && value < before.value && timeline.getBranchIndex(before.at) === timeline.getBranchIndex(at)
+    );
   });
 }
 

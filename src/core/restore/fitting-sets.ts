@@ -1,5 +1,5 @@
 import type { Invariant } from '../sets/positions.ts';
-import { type Choice, type Link, buildLinks, type Part, describeStateConflict } from './fit.ts';
+import { buildLinks, type Choice, describeStateConflict, type Link, type Part } from './fit.ts';
 import { listAffectedParts } from './network-plan.ts';
 import { findComponentRestorePoint, type RestorePlan } from './plan.ts';
 

@@ -15,4 +15,5 @@ const REQUIRED_OBJECT_KINDS =
   /^(?:INDEX|(?:FK |CHECK )?CONSTRAINT|INDEX ATTACH|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
 
 /** Whether an omitted object must be created manually before the node may start. */
-export const isMissingRequiredObject = (leftOut: readonly LeftOut[]): boolean => leftOut.some(({ what }) => REQUIRED_OBJECT_KINDS.test(what));
+export const isMissingRequiredObject = (leftOut: readonly LeftOut[]): boolean =>
+  leftOut.some(({ what }) => REQUIRED_OBJECT_KINDS.test(what));

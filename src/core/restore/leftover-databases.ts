@@ -53,7 +53,9 @@ export function findLeftoverDatabases(
       const origin = findOrigin(on, database, digest);
       if (origin === undefined) return [];
       const removable = origin.kind === 'unfinished' || missing.length === 0;
-      const when = removable ? REMOVAL_ADVICE[origin.kind] : `once the node’s database ${missing.join(', ')} exists again`;
+      const when = removable
+        ? REMOVAL_ADVICE[origin.kind]
+        : `once the node’s database ${missing.join(', ')} exists again`;
       return [{ database: database.name, ...origin, removable, when }];
     });
 }

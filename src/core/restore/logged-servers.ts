@@ -18,7 +18,8 @@ export function computeServerDelays(
   apartSeconds: number,
 ): ReadonlyMap<string, number> {
   const links = pairs.flatMap(([reader, source]) => {
-    const [from, to] = [serverOf.get(reader), serverOf.get(source)];
+    const from = serverOf.get(reader);
+    const to = serverOf.get(source);
     return from === undefined || to === undefined || from === to ? [] : [{ reader, from, to }];
   });
   const getSourceDepth = (server: string, above: readonly string[] = []): number =>
@@ -43,6 +44,8 @@ export function expandToSharedServers(
   expandToReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
 ): ReadonlySet<string> {
   const servers = new Set([...lost].map((id) => serverOf.get(id)));
-  const more = expandToReaders(new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]));
+  const more = expandToReaders(
+    new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]),
+  );
   return more.size === lost.size ? lost : expandToSharedServers(more, serverOf, expandToReaders);
 }

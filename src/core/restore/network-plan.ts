@@ -80,7 +80,10 @@ export type NetworkPlan = z.infer<typeof NetworkPlan>;
 export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
 
 /** Lists every pair of a reader and its source that an invariant compares. */
-export const listReaderSourcePairs = (parts: readonly PartRef[], invariants: readonly Invariant[]): readonly (readonly [string, string])[] =>
+export const listReaderSourcePairs = (
+  parts: readonly PartRef[],
+  invariants: readonly Invariant[],
+): readonly (readonly [string, string])[] =>
   invariants.flatMap((invariant) =>
     parts
       .filter(({ role }) => role === invariant.lower.role)
@@ -107,7 +110,11 @@ export function includeReaders(
  * Lists the components whose positions matter after a loss: the lost ones, their readers, and the sources of both.
  * Readers come first, which is the safe order for reading positions from a running network.
  */
-export function listAffectedParts(parts: readonly PartRef[], invariants: readonly Invariant[], lost: ReadonlySet<string>): string[] {
+export function listAffectedParts(
+  parts: readonly PartRef[],
+  invariants: readonly Invariant[],
+  lost: ReadonlySet<string>,
+): string[] {
   const pairs = listReaderSourcePairs(parts, invariants);
   const moving = includeReaders(parts, invariants, lost);
   const counting = new Set(moving);

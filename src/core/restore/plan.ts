@@ -3,6 +3,7 @@ import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 import {
   ComponentName,
+  formatSetId,
   Instant,
   MULTI_AZ_CLUSTER_LENGTH,
   NetworkName,
@@ -10,9 +11,8 @@ import {
   Seq,
   Sha256,
   Slot,
-  formatSetId,
 } from '../names.ts';
-import { findIdentitiesAbsence, describeAbsenceLoss } from '../sets/absent-identities.ts';
+import { describeAbsenceLoss, findIdentitiesAbsence } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import type { Invariant } from '../sets/positions.ts';
 import { Artifact } from '../sets/receipts.ts';
@@ -20,7 +20,7 @@ import { getVolumeSnapshotId } from '../sets/volumes.ts';
 import { RdsIdentifier, SnapshotReference } from '../snapshots/snapshots.ts';
 import { LeftOut } from './left-out.ts';
 import { listDroppedSettings } from './rds-settings.ts';
-import { truncateUtf8, MAX_NAME_BYTES, type PlannedRestore } from './state.ts';
+import { MAX_NAME_BYTES, type PlannedRestore, truncateUtf8 } from './state.ts';
 
 /** A command for the operator to run, as one line for a POSIX shell, and its purpose. */
 export const Command = z.strictObject({ run: z.string(), why: z.string() });
@@ -136,7 +136,10 @@ export const getDatabaseNames = ({ components }: RestorePlan): ReadonlyMap<strin
   );
 
 /** Returns the target time of a component's point-in-time restore, or undefined if it is restored from a set. */
-export function findComponentRestorePoint({ components }: Pick<RestorePlan, 'components'>, component: string): Instant | undefined {
+export function findComponentRestorePoint(
+  { components }: Pick<RestorePlan, 'components'>,
+  component: string,
+): Instant | undefined {
   const target = components.find((each) => each.component === component)?.target;
   return target?.kind === 'rds' ? target.log?.to : undefined;
 }
@@ -207,7 +210,8 @@ export function planRestore(input: PlanInput): RestorePlan {
     manifest: sha256,
     accepted: input.accepted,
     components: wanted.map(({ component, role }) => {
-      const [artifact, target] = [input.artifacts[component], input.targets[component]];
+      const artifact = input.artifacts[component];
+      const target = input.targets[component];
       if (artifact === undefined || target === undefined) throw new NoTarget(component);
       const planned = { component, role, artifact, target: buildTarget(target, manifest, input) };
       const dropped = planned.target.kind === 'rds' ? listDroppedSettings(planned.target.snapshot) : [];
@@ -231,7 +235,11 @@ function buildTarget(given: PlannedTarget, set: Manifest, { targets, digest }: P
       (other) => 'snapshot' in other && other.snapshot.source === snapshot.source && other.snapshot.id !== snapshot.id,
     );
     const suffix = isOneOfSeveral ? `-${digest(new TextEncoder().encode(snapshot.component)).slice(0, 4)}` : '';
-    return { kind: 'rds', snapshot, beside: buildRestoredInstanceName(snapshot, `${set.node}-${set.seq}${suffix}`, digest) };
+    return {
+      kind: 'rds',
+      snapshot,
+      beside: buildRestoredInstanceName(snapshot, `${set.node}-${set.seq}${suffix}`, digest),
+    };
   }
   const { server, database, volume } = given;
   if (volume !== undefined) return { kind: 'volume', snapshot: volume, server, database };

@@ -92,9 +92,14 @@ export function assertClockSkewWithinMargin(
 }
 
 /** Returns a function that gives each role's offset in ms, so that sources are restored later than their readers. */
-export function createRoleDelayLookup(invariants: readonly Invariant[], apartSeconds: number): (role: string) => number {
-  const listSourceRoles = (role: string) => invariants.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
-  const getSourceDepth = (role: string): number => Math.max(0, ...listSourceRoles(role).map((source) => getSourceDepth(source) + 1));
+export function createRoleDelayLookup(
+  invariants: readonly Invariant[],
+  apartSeconds: number,
+): (role: string) => number {
+  const listSourceRoles = (role: string) =>
+    invariants.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
+  const getSourceDepth = (role: string): number =>
+    Math.max(0, ...listSourceRoles(role).map((source) => getSourceDepth(source) + 1));
   const roles = new Set(invariants.flatMap(({ lower, upper }) => [lower.role, upper.role]));
   const maxDepth = Math.max(0, ...[...roles].map(getSourceDepth));
   return (role) => (roles.has(role) ? (maxDepth - getSourceDepth(role)) * apartSeconds * 1000 : 0);
@@ -193,7 +198,10 @@ export function describeNewerSets(parts: readonly Part[], points: ReadonlyMap<st
     const point = points.get(id);
     const newest = states.find(({ choice, against }) => choice.kind === 'set' && against === undefined);
     if (point === undefined || newest?.choice.kind !== 'set' || newest.at <= point.at) continue;
-    newer.set(id, `${newest.choice.set} is newer than its log reaches: it was captured at ${formatIsoSeconds(newest.at)}`);
+    newer.set(
+      id,
+      `${newest.choice.set} is newer than its log reaches: it was captured at ${formatIsoSeconds(newest.at)}`,
+    );
   }
   return newer;
 }

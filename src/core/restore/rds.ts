@@ -50,9 +50,22 @@ export type CopyStep =
 
 /** Statuses before `available`, from the documentation of RDS. Any other status is a failure. */
 const IN_PROGRESS_STATUSES = [
-  ...['creating', 'backing-up', 'modifying', 'rebooting', 'configuring-enhanced-monitoring', 'renaming', 'starting'],
-  ...['configuring-iam-database-auth', 'configuring-log-exports', 'resetting-master-credentials', 'upgrading'],
-  ...['maintenance', 'storage-config-upgrade', 'storage-initialization', 'migrating', 'preparing-data-migration'],
+  'creating',
+  'backing-up',
+  'modifying',
+  'rebooting',
+  'configuring-enhanced-monitoring',
+  'renaming',
+  'starting',
+  'configuring-iam-database-auth',
+  'configuring-log-exports',
+  'resetting-master-credentials',
+  'upgrading',
+  'maintenance',
+  'storage-config-upgrade',
+  'storage-initialization',
+  'migrating',
+  'preparing-data-migration',
 ];
 const READY = ['available', 'storage-optimization'];
 
@@ -61,7 +74,11 @@ export const needsInstance = ({ snapshot: { kind, engine } }: RdsTarget): boolea
   kind === 'cluster' && engine.startsWith('aurora');
 
 /** The next step for one target. `found` is undefined if nothing has its name. */
-export function getNextCopyStep(target: RdsTarget, tags: Readonly<Record<string, string>>, found?: FoundCopy): CopyStep {
+export function getNextCopyStep(
+  target: RdsTarget,
+  tags: Readonly<Record<string, string>>,
+  found?: FoundCopy,
+): CopyStep {
   if (found === undefined) return { next: 'restore' };
   if (Object.entries(tags).some(([name, value]) => found.tags[name] !== value)) return { next: 'taken' };
   for (const { status } of [found, ...found.members]) {

@@ -1,4 +1,4 @@
-import { quoteShellPath, quoteShellArg } from '../shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
 import type { Command } from './plan.ts';
 import { formatIsoSeconds } from './points.ts';
 

@@ -1,4 +1,4 @@
-import { toKnownReading, type Invariant } from '../sets/positions.ts';
+import { type Invariant, toKnownReading } from '../sets/positions.ts';
 import type { ChooseSetOptions } from './choose-set.ts';
 import { areCompared, type Part, type State } from './fit.ts';
 
@@ -15,7 +15,11 @@ export interface SetAge {
 }
 
 /** Compares the age of a state with the limit. An unreadable date counts as too old. */
-export function classifySetAge(takenAt: string, now: Date, { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>): SetAge {
+export function classifySetAge(
+  takenAt: string,
+  now: Date,
+  { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,
+): SetAge {
   const age = (now.getTime() - Date.parse(takenAt)) / DAY_MS;
   const state = age < maxAgeDays * WARNING_FRACTION ? 'young' : age <= maxAgeDays ? 'aging' : 'old';
   return { state, days: age, limitDays: maxAgeDays };
@@ -71,7 +75,9 @@ export function isAgeless(
       );
     const covered = sources.flatMap((source) => {
       const newest = source.states.find((each) => each.reading !== undefined);
-      return newest !== undefined && isAgeless(source, newest, network) ? listScopes(newest, invariant.upper.counter) : [];
+      return newest !== undefined && isAgeless(source, newest, network)
+        ? listScopes(newest, invariant.upper.counter)
+        : [];
     });
     const scopes = listScopes(state, invariant.lower.counter);
     return scopes.length > 0 && scopes.every((scope) => covered.includes(scope));

@@ -100,7 +100,8 @@ export function getTargetState(
     const mark = parseRestoreMark(found.get(name)?.comment);
     return mark !== undefined && isMarkFromPlan(mark, mine) ? mark : undefined;
   };
-  const [stagingNames, keptNames] = [listNumberedNames(planned.beside), listNumberedNames(planned.keptAs)];
+  const stagingNames = listNumberedNames(planned.beside);
+  const keptNames = listNumberedNames(planned.keptAs);
   const isFree = (name: string) => !found.has(name);
   const live = found.get(planned.database);
   const replaced = keptNames.find((name) => live !== undefined && findOwnMark(name)?.by === live.oid);
@@ -108,14 +109,16 @@ export function getTargetState(
   if (replaced !== undefined || inPlace?.state === 'in-place') {
     // Earlier versions marked the new database and not the old one.
     const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(planned.keptAs));
-    const [beside = planned.beside, keptAs = planned.keptAs] = [stagingNames.find(isFree), replaced];
+    const beside = stagingNames.find(isFree) ?? planned.beside;
+    const keptAs = replaced ?? planned.keptAs;
     return { next: 'nothing', old, names: { ...planned, beside, keptAs } };
   }
 
   const keptAs = keptNames.find(isFree);
   if (keptAs === undefined) return createStopState(planned, planned.keptAs);
   const withStagingName = (beside: string): TargetNames => ({ ...planned, beside, keptAs });
-  const findNameByState = (state: RestoreMark['state']) => stagingNames.find((name) => findOwnMark(name)?.state === state);
+  const findNameByState = (state: RestoreMark['state']) =>
+    stagingNames.find((name) => findOwnMark(name)?.state === state);
   const checked = findNameByState('checked');
   if (checked !== undefined) return { next: 'switch', old: live !== undefined, names: withStagingName(checked) };
   const part = findNameByState('restoring');

@@ -24,7 +24,8 @@ export interface FenceEvidence {
 export const Statement = z.strictObject({ by: z.string().min(1), because: z.string().min(1).optional() });
 export type Statement = z.infer<typeof Statement>;
 
-export const formatStatement = ({ by, because }: Statement): string => (because === undefined ? by : `${by}: ${because}`);
+export const formatStatement = ({ by, because }: Statement): string =>
+  because === undefined ? by : `${by}: ${because}`;
 
 /**
  * `takeovers/<node>/<n>.json`: records that a running node receives another node's keys, with the evidence that the old

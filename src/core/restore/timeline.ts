@@ -77,7 +77,8 @@ export function buildTimeline(
   };
   const findDivergence = (one: number, other: number): Branch | undefined => {
     if (branchStarts.length === 0) return undefined;
-    const [mine, theirs] = [getCachedPath(one), getCachedPath(other)];
+    const mine = getCachedPath(one);
+    const theirs = getCachedPath(other);
     for (const [branch, end] of mine) {
       const otherEnd = theirs.get(branch);
       if (otherEnd === undefined) continue;
@@ -93,6 +94,8 @@ export function buildTimeline(
     return end.at === other ? undefined : end;
   };
   const listRestores = (time: number): BranchStart[] =>
-    [...getCachedPath(time).keys()].flatMap((branch) => branchStarts[branch - 1] ?? []).filter(({ before }) => before !== true);
+    [...getCachedPath(time).keys()]
+      .flatMap((branch) => branchStarts[branch - 1] ?? [])
+      .filter(({ before }) => before !== true);
   return { getBranchIndex, findDivergence, findBranchExit, listRestores };
 }

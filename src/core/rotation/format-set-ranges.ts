@@ -10,6 +10,11 @@ export function formatSetRanges(sets: readonly string[]): string {
     if (last?.node === node && last.to === Number(seq) - 1) last.to += 1;
     else ranges.push({ node, from: Number(seq), to: Number(seq) });
   }
-  const named = ranges.slice(0, MAX_LISTED_RANGES).map(({ node, from, to }) => `${node}/${from}${from === to ? '' : `–${to}`}`);
-  return [...named, ...(ranges.length > MAX_LISTED_RANGES ? [`${ranges.length - MAX_LISTED_RANGES} more ranges`] : [])].join(', ');
+  const named = ranges
+    .slice(0, MAX_LISTED_RANGES)
+    .map(({ node, from, to }) => `${node}/${from}${from === to ? '' : `–${to}`}`);
+  return [
+    ...named,
+    ...(ranges.length > MAX_LISTED_RANGES ? [`${ranges.length - MAX_LISTED_RANGES} more ranges`] : []),
+  ].join(', ');
 }

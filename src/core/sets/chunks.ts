@@ -51,4 +51,7 @@ export const getSetBytes = (
   { components, facts }: Pick<Manifest, 'components' | 'facts'>,
   which: keyof ChunkSizes = 'bytesStored',
 ): number =>
-  components.reduce((sum, { component, artifacts }) => sum + sumArtifactBytes(artifacts, facts[`${component}.${which}`]), 0);
+  components.reduce(
+    (sum, { component, artifacts }) => sum + sumArtifactBytes(artifacts, facts[`${component}.${which}`]),
+    0,
+  );

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { toKnownReading, formatIsoMicroseconds, type KnownReading, type Invariant, type Reading } from './positions.ts';
+import { formatIsoMicroseconds, type Invariant, type KnownReading, type Reading, toKnownReading } from './positions.ts';
 
 /** Members of a rolled-back source that no plan compares with it. Their own operators must check them. */
 export const OutsideMembers = z.strictObject({

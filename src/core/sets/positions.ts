@@ -52,7 +52,9 @@ export function readsAnotherSource(reader: Reading | undefined, source: Reading 
 
 /** The lowest position in a scope from which a reader of this source can continue. Undefined if no pruning is known. */
 export function findPruningBound(source: Reading | undefined, counter: string, scope = ''): bigint | undefined {
-  const bound = toKnownReading(source)?.servesFrom?.find((each) => each.name === counter && (each.scope ?? '') === scope);
+  const bound = toKnownReading(source)?.servesFrom?.find(
+    (each) => each.name === counter && (each.scope ?? '') === scope,
+  );
   return bound && BigInt(bound.value);
 }
 
@@ -70,7 +72,9 @@ export function areReadingsConsistent(attested: Reading, now: Reading): boolean 
   return (
     attested.role === now.role &&
     attested.identity === now.identity &&
-    OPTIONAL_FIELDS.every((field) => attested[field] === undefined || isSameJson(attested[field], now[field] ?? null)) &&
+    OPTIONAL_FIELDS.every(
+      (field) => attested[field] === undefined || isSameJson(attested[field], now[field] ?? null),
+    ) &&
     attested.counters.length === now.counters.length &&
     attested.counters.every((one, at) => {
       const other = now.counters[at];
@@ -103,7 +107,10 @@ export interface Reader {
 }
 
 /** Restricts invariants so that a component that names its source is compared with that source only. */
-export function scopeInvariantsToComponents(components: readonly Reader[], invariants: readonly Invariant[]): readonly Invariant[] {
+export function scopeInvariantsToComponents(
+  components: readonly Reader[],
+  invariants: readonly Invariant[],
+): readonly Invariant[] {
   if (components.every(({ reads }) => reads === undefined)) return invariants;
   const named = (role: string) => components.filter((each) => each.role === role);
   return invariants.map((invariant) => {
@@ -175,21 +182,38 @@ export function evaluateInvariants(given: Evidence): Verdict {
   const readings = given.readings.filter(({ absent }) => absent !== true);
   const invariants = given.laws.map((invariant) => omitForeignPairs(invariant, readings));
   const evidence = { ...given, laws: invariants, readings };
-  const comparisons = invariants.flatMap((invariant) => listComparedPairs(invariant, readings).flatMap(createComparator(invariant)));
-  const forks = invariants.flatMap((invariant) =>
-    comparisons.filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > 0n).map(describeFork(invariant)),
+  const comparisons = invariants.flatMap((invariant) =>
+    listComparedPairs(invariant, readings).flatMap(createComparator(invariant)),
   );
-  const violations = [...forks, ...describeIdentityMismatches(evidence), ...describeForeignReaders(given.laws, readings)];
+  const forks = invariants.flatMap((invariant) =>
+    comparisons
+      .filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > 0n)
+      .map(describeFork(invariant)),
+  );
+  const violations = [
+    ...forks,
+    ...describeIdentityMismatches(evidence),
+    ...describeForeignReaders(given.laws, readings),
+  ];
   if (violations.length > 0) return { status: 'violated', comparisons, violations };
   const pruned = describePrunedReaders(comparisons, readings);
-  const reasons = [...new Set([...describeUnreadComponents(evidence), ...describeUncomparedComponents(evidence, comparisons), ...pruned])];
+  const reasons = [
+    ...new Set([
+      ...describeUnreadComponents(evidence),
+      ...describeUncomparedComponents(evidence, comparisons),
+      ...pruned,
+    ]),
+  ];
   return reasons.length > 0 ? { status: 'unknown', comparisons, reasons } : { status: 'proven', comparisons };
 }
 
-const filterByRole = (readings: readonly ComponentReading[], role: string) => readings.filter((each) => each.role === role);
+const filterByRole = (readings: readonly ComponentReading[], role: string) =>
+  readings.filter((each) => each.role === role);
 
 const pairByRoles = (readings: readonly ComponentReading[], role: string, otherRole: string) =>
-  filterByRole(readings, role).flatMap((one) => filterByRole(readings, otherRole).map((other) => [one, other] as const));
+  filterByRole(readings, role).flatMap((one) =>
+    filterByRole(readings, otherRole).map((other) => [one, other] as const),
+  );
 
 /** Lists the pairs [lower, upper] that an invariant compares. */
 const listComparedPairs = ({ lower, upper, between }: Invariant, readings: readonly ComponentReading[]) =>
@@ -221,7 +245,10 @@ function describeForeignReaders(invariants: readonly Invariant[], readings: read
 }
 
 /** Readers that cannot continue, because every source that they were compared with has pruned past them. */
-export function describePrunedReaders(comparisons: readonly Comparison[], readings: readonly ComponentReading[]): string[] {
+export function describePrunedReaders(
+  comparisons: readonly Comparison[],
+  readings: readonly ComponentReading[],
+): string[] {
   const describe = ({ lower, upper, scope, unit }: Comparison): string[] => {
     const source = readings.find(({ component }) => component === upper.component);
     const bound = findPruningBound(source?.reading, upper.counter, scope);
@@ -230,7 +257,10 @@ export function describePrunedReaders(comparisons: readonly Comparison[], readin
     const needed = formatCounterValue(String(bound), unit);
     return [`${reader} cannot catch up: ${upper.component} has pruned what follows, and needs at least ${needed}`];
   };
-  const byReader = Map.groupBy(comparisons, ({ law: invariant, scope, lower }) => `${invariant} ${scope} ${lower.component}`);
+  const byReader = Map.groupBy(
+    comparisons,
+    ({ law: invariant, scope, lower }) => `${invariant} ${scope} ${lower.component}`,
+  );
   return [...byReader.values()].flatMap((compared) => {
     const pruned = compared.flatMap(describe);
     return pruned.length === compared.length ? pruned : [];
@@ -272,7 +302,8 @@ const formatCounterValue = (value: string, unit: string): string =>
 const describeIdentityMismatches = ({ sameIdentity, readings }: Evidence): string[] =>
   sameIdentity.flatMap(([role, otherRole]) =>
     pairByRoles(readings, role, otherRole).flatMap(([one, other]) => {
-      const [a, b] = [getIdentity(one), getIdentity(other)];
+      const a = getIdentity(one);
+      const b = getIdentity(other);
       if (a === undefined || b === undefined || a === b) return [];
       return [`${one.component} belongs to ${a}, but ${other.component} to ${b}`];
     }),
@@ -298,7 +329,10 @@ function describeUnreadComponents(evidence: Evidence): string[] {
 }
 
 /** Reports each invariant on a snapshot that the capture order does not guarantee. */
-const describeUnorderedSnapshots = (snapshot: ComponentReading, { laws: invariants, readings, order = [] }: Evidence): string[] =>
+const describeUnorderedSnapshots = (
+  snapshot: ComponentReading,
+  { laws: invariants, readings, order = [] }: Evidence,
+): string[] =>
   invariants.flatMap((invariant) =>
     listComparedPairs(invariant, readings)
       .filter((pair) => pair.includes(snapshot))
@@ -309,20 +343,30 @@ const describeUnorderedSnapshots = (snapshot: ComponentReading, { laws: invarian
   );
 
 /** Components that an invariant applies to, but that were not compared: they could hide a fork. */
-function describeUncomparedComponents({ laws: invariants, readings }: Evidence, comparisons: readonly Comparison[]): string[] {
+function describeUncomparedComponents(
+  { laws: invariants, readings }: Evidence,
+  comparisons: readonly Comparison[],
+): string[] {
   // Components without a reading are reported by `unread`.
   const known = readings.filter(({ reading }) => reading?.status === 'known');
   // A component may share a scope with a snapshot instead of a dump. The capture order then guarantees the invariant.
   const isPairedWithSnapshot = (each: ComponentReading, by: readonly Invariant[]) =>
     by.some((invariant) =>
-      listComparedPairs(invariant, readings).some((pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true)),
+      listComparedPairs(invariant, readings).some(
+        (pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true),
+      ),
     );
   const active = invariants.filter((invariant) => listComparedPairs(invariant, known).length > 0);
   const describeUnmatched = (invariant: Invariant, side: 'lower' | 'upper', compared: readonly Comparison[]) =>
     filterByRole(known, invariant[side].role)
-      .filter((each) => invariant.between === undefined || listComparedPairs(invariant, known).some((pair) => pair.includes(each)))
+      .filter(
+        (each) =>
+          invariant.between === undefined || listComparedPairs(invariant, known).some((pair) => pair.includes(each)),
+      )
       .filter((each) => !compared.some((comparison) => comparison[side].component === each.component))
-      .filter((each) => getCounters(each, invariant[side].counter).length === 0 || !isPairedWithSnapshot(each, [invariant]))
+      .filter(
+        (each) => getCounters(each, invariant[side].counter).length === 0 || !isPairedWithSnapshot(each, [invariant]),
+      )
       .map((each) => explainNoComparison(each, invariant, side));
   const warnings = active.flatMap((invariant) => [
     ...describeUnmatched(
@@ -335,7 +379,8 @@ function describeUncomparedComponents({ laws: invariants, readings }: Evidence, 
   ]);
   const bound = known.filter(
     (each) =>
-      invariants.some(({ lower, upper }) => [lower.role, upper.role].includes(each.role)) && !isPairedWithSnapshot(each, invariants),
+      invariants.some(({ lower, upper }) => [lower.role, upper.role].includes(each.role)) &&
+      !isPairedWithSnapshot(each, invariants),
   );
   if (comparisons.length > 0 || bound.length < 2 || warnings.length > 0) return warnings;
   return [`no law compares ${bound.map(({ component }) => component).join(' with ')}`];

@@ -74,8 +74,10 @@ function keepByPolicy<S extends RetainableSet>(
     for (const set of newestFirst) keep(set, 'the config has no retention');
   }
   for (const set of newestFirst.slice(0, keepLast ?? 0)) keep(set, `one of the last ${keepLast}`);
-  for (const [day, set] of pickBestPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0)) keep(set, `the last of ${day}`);
-  for (const [week, set] of pickBestPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0)) keep(set, `the last of ${week}`);
+  for (const [day, set] of pickBestPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0))
+    keep(set, `the last of ${day}`);
+  for (const [week, set] of pickBestPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0))
+    keep(set, `the last of ${week}`);
 }
 
 /** Picks the set to keep for each day or week, newest first: the newest verified one, or else the newest. */
@@ -127,7 +129,8 @@ function keepByGap<S extends RetainableSet>(
 ): void {
   if (maxGapHours === undefined) return;
   const reason = `without it, more than ${maxGapHours} h would be between two kept sets`;
-  const isWithinGap = (newer: S, older: S) => Date.parse(newer.sealedAt) - Date.parse(older.sealedAt) <= maxGapHours * HOUR_MS;
+  const isWithinGap = (newer: S, older: S) =>
+    Date.parse(newer.sealedAt) - Date.parse(older.sealedAt) <= maxGapHours * HOUR_MS;
   const kept = [...newestFirst.entries()].filter(([, set]) => isKept(set));
   for (const [i, [olderAt, older]] of kept.entries()) {
     const [newerAt, newer] = kept[i - 1] ?? [olderAt, older];

@@ -50,7 +50,9 @@ export function sortIntoWaves<Name extends string>(
   const earlierRoles = computeRolePredecessors(protocol);
   const filterByRoles = (roles: ReadonlySet<string> = new Set()) =>
     components.filter(({ role }) => roles.has(role)).map(({ component }) => component);
-  const predecessors = new Map(components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]));
+  const predecessors = new Map(
+    components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]),
+  );
   assertUsableSources(components);
   const plan = {
     waves: sortIntoLayers(predecessors),
@@ -143,7 +145,8 @@ function assertDistinctSources(one: CaptureComponent, other: CaptureComponent): 
   if (one.component === other.component) {
     throw new SharedSource(`component ${one.component} is listed twice`, 'Give each component a name of its own.');
   }
-  const [a, b] = [one.source, other.source];
+  const a = one.source;
+  const b = other.source;
   if (a?.kind === 'database' && b?.kind === 'database' && a.server === b.server && a.database === b.database) {
     throw new SharedSource(
       `${both} are the same database: ${a.database} on ${a.server}`,

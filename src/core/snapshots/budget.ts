@@ -1,6 +1,6 @@
 import { getAwsRule } from '../alarms/alarms.ts';
 import { type CaptureSources, listRdsSources } from './capture-sources.ts';
-import { toRdsRef, type SnapshotKind } from './snapshots.ts';
+import { type SnapshotKind, toRdsRef } from './snapshots.ts';
 
 /** How many sets to keep of each node. Without any of the three: all sets. */
 export interface Keep {
@@ -93,9 +93,17 @@ export function countMaxSets(everySeconds: number, keep: Keep): number {
 export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
   sumSnapshots(nodes, kind, ({ everySeconds }) => countMaxSets(everySeconds, keep) + countSetsPerHour(everySeconds));
 
-const countSnapshotsAfterDays = (days: number, nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
+const countSnapshotsAfterDays = (
+  days: number,
+  nodes: readonly SnapshotNode[],
+  keep: Keep,
+  kind: SnapshotKind,
+): number =>
   sumSnapshots(nodes, kind, ({ everySeconds }) =>
-    Math.min(countSetsAfterDays(days, everySeconds, {}), countSetsAfterDays(days, everySeconds, keep) + countSetsPerHour(everySeconds)),
+    Math.min(
+      countSetsAfterDays(days, everySeconds, {}),
+      countSetsAfterDays(days, everySeconds, keep) + countSetsPerHour(everySeconds),
+    ),
   );
 
 const countSetsPerHour = (everySeconds: number): number => Math.ceil(HOUR / everySeconds);
@@ -141,7 +149,10 @@ export const formatRetention = (keep: Keep): string =>
     .join(', ');
 
 /** The warning for a budget that is exceeded, and what to change. */
-export function describeBudgetOverrun({ kind, most, limit, failsOnDay }: SnapshotBudget, nodes: readonly SnapshotNode[]) {
+export function describeBudgetOverrun(
+  { kind, most, limit, failsOnDay }: SnapshotBudget,
+  nodes: readonly SnapshotNode[],
+) {
   const fitting = chooseDefaultRetention(nodes);
   const fits = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
   const higher = most === null ? 'a higher quota' : `a quota of ${most}`;

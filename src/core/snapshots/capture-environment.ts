@@ -15,7 +15,11 @@ export type TaskPlacements = Readonly<
 >;
 
 /** Size of the environment of the step that starts these captures. */
-export function computeCaptureEnvironmentBytes(network: string, captures: CaptureSources, placements: TaskPlacements = {}): number {
+export function computeCaptureEnvironmentBytes(
+  network: string,
+  captures: CaptureSources,
+  placements: TaskPlacements = {},
+): number {
   const arn = 'x'.repeat(ARN_BYTES + network.length);
   const tasks = Object.entries(placements).map(([node, { subnets, securityGroups }]) => [
     node,

@@ -150,7 +150,11 @@ export function assertCopyMatchesOrder({ id, source, tags }: CopyOrder, found: F
 }
 
 /** Throws `SnapshotNotCopied` unless the snapshot is the one that the set refers to. */
-export function assertSourceMatchesReference({ source }: CopyOrder, reference: SnapshotReference, found: FoundSnapshot): void {
+export function assertSourceMatchesReference(
+  { source }: CopyOrder,
+  reference: SnapshotReference,
+  found: FoundSnapshot,
+): void {
   const other = listDifferingTags(reference.tags, found.tags);
   if (found.arn !== source.arn) other.push(found.arn);
   if (other.length === 0) return;

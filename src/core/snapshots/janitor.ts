@@ -36,7 +36,8 @@ const REFERENCE_SUFFIX = '.snapshot.json';
  * The component whose capture made a snapshot, by the key of its reference. Components that were captured at one moment
  * may share the snapshot of another one.
  */
-export const parseReferenceComponent = (key: string): string => key.slice(key.lastIndexOf('/') + 1, -REFERENCE_SUFFIX.length);
+export const parseReferenceComponent = (key: string): string =>
+  key.slice(key.lastIndexOf('/') + 1, -REFERENCE_SUFFIX.length);
 
 /** RDS could not list or delete snapshots. */
 export const SnapshotsUnavailable = defineError('SnapshotsUnavailable', 'external');

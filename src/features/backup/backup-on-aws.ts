@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
+import type { CliContext } from '../../cli/command.ts';
 import { errorPage } from '../../cli/error-pages.ts';
 import { Interrupted } from '../../cli/exit-codes.ts';
-import type { CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { getComponents } from '../../config/order.ts';
 import {
+  buildExecutionName,
   type Execution,
   ExecutionAborted,
   type Executions,
-  buildExecutionName,
   FailedOnAws,
 } from '../../core/executions.ts';
 import { ComponentName } from '../../core/names.ts';

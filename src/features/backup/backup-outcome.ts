@@ -1,6 +1,6 @@
+import type { CommandResult } from '../../cli/command.ts';
 import { type ExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
 import { backupNouns, backupText } from '../../cli/render/sets/backup.ts';
-import type { CommandResult } from '../../cli/command.ts';
 import { findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { BackupResult } from './run-backup.ts';

@@ -5,11 +5,11 @@ import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { sha256 } from '../../io/digest.ts';
-import { parseConnection, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { checkDumpTool } from '../../io/postgres/dumps/tool.ts';
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
-import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import { captureAbsence } from '../../vault/sets/absent-identities.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
@@ -75,7 +75,8 @@ function databaseCapture(
     ...(ports.dumper === undefined && { check }),
     take: async (order, watch) => {
       const quiet = await quieten?.(order, watch);
-      const [begun, read] = [quiet?.servers.volumes.get(component), quiet?.read.get(component)];
+      const begun = quiet?.servers.volumes.get(component);
+      const read = quiet?.read.get(component);
       if (begun !== undefined && read !== undefined) return storeVolume(begun, read, order, ports, watch);
       const opened = quiet?.opened.get(component);
       return takeDatabase({ ...database, ...(opened && { opened }) }, order, ports, watch);

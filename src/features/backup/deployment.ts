@@ -1,4 +1,4 @@
-import { type NodeGroup, groupNodes } from '../../config/node-groups.ts';
+import { groupNodes, type NodeGroup } from '../../config/node-groups.ts';
 import type { Config } from '../../config/schema.ts';
 import { getBackupMachineName } from '../../core/deployed-names.ts';
 import type { Executions } from '../../core/executions.ts';

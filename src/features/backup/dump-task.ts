@@ -14,7 +14,7 @@ import { getProtocol } from '../../protocols/step-protocols.ts';
 import { getRunPrefix } from '../../vault/layout.ts';
 import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { writeHeartbeat, putResult } from '../../vault/sets/dump-records.ts';
+import { putResult, writeHeartbeat } from '../../vault/sets/dump-records.ts';
 import { takeDatabase } from './capture/database-capture.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -135,7 +135,9 @@ function taskOf(env: Environment, clock: Clock): Task {
   };
   const order = orderIn(variable(ORDER_VARIABLE));
   const vault: Vault = openS3Vault({
-    ...{ bucket: variable('VAULT_BUCKET'), prefix: variable('VAULT_PREFIX'), account: variable('VAULT_ACCOUNT') },
+    bucket: variable('VAULT_BUCKET'),
+    prefix: variable('VAULT_PREFIX'),
+    account: variable('VAULT_ACCOUNT'),
     lock: lockIn(variable('VAULT_LOCK')),
   });
   const encryption = openKmsEncryption(variable('ENVELOPE_KEY'));

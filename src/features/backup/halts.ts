@@ -7,7 +7,7 @@ import type { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { runCommand } from '../../io/services/command.ts';
 import { isLocalHolderDead } from '../../local/holder.ts';
-import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { GATE, HaltAbandoned, HaltedElsewhere, type HaltPorts, LeftStopped, startHalted } from './capture/halts.ts';
@@ -23,7 +23,8 @@ export function haltPorts(loaded: LoadedConfig, clock: Clock): HaltPorts {
   // Nothing interrupts the start of a service; its own limits end it.
   const { signal } = new AbortController();
   return {
-    ...{ folder: folderOf(loaded), clock },
+    folder: folderOf(loaded),
+    clock,
     service: {
       ...createNodePorts(loaded, () => clock.now(), signal),
       run: (command, withinSeconds) => runCommand(command, withinSeconds, place),
@@ -73,7 +74,11 @@ export async function startStopped(
 }
 
 /** The same, at the start of whatever runs backups. A node that does not start must not prevent the backup of others. */
-export async function startStoppedFirst(loaded: LoadedConfig, clock: Clock, warn: (line: string) => void): Promise<void> {
+export async function startStoppedFirst(
+  loaded: LoadedConfig,
+  clock: Clock,
+  warn: (line: string) => void,
+): Promise<void> {
   for (const { text, remedy } of await startStopped(loaded, clock, warn)) {
     warn(remedy === undefined ? text : `${text}. ${remedy}`);
   }

@@ -5,7 +5,7 @@ import type { CaptureOrder } from '../../core/ports.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
@@ -68,7 +68,9 @@ export function quietenOnce(
     const of = { node: order.node, component: WRITERS };
     const cutting = { attempt: order, environment: env, signal: watch.signal, onBegun };
     return captureQuiet(databases, {
-      ...{ options: { environment: env }, clock, signal: watch.signal },
+      options: { environment: env },
+      clock,
+      signal: watch.signal,
       halted: (work) => whileHalted(of, writers, haltPorts(loaded, clock), watch.signal, work),
       captureServers: async (refuseWriters) => {
         const volumes = await cutVolumes(databaseVolumes(node), cutting);
@@ -104,7 +106,9 @@ async function databasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): P
     // A snapshot of a volume may take hours: no transaction may wait for it.
     const withServer = source === undefined || volumes.has(component);
     found.push({
-      ...{ component, readPositions, source: source ?? (await sourceInRds(loaded, prepared, part)) },
+      component,
+      readPositions,
+      source: source ?? (await sourceInRds(loaded, prepared, part)),
       ...(withServer && { withServer }),
     });
   }
@@ -113,7 +117,11 @@ async function databasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): P
 
 type Part = Pick<PreparedNode['components'][number], 'component' | 'role'>;
 
-async function sourceInRds(loaded: LoadedConfig, { node }: PreparedNode, { component, role }: Part): Promise<PostgresSource> {
+async function sourceInRds(
+  loaded: LoadedConfig,
+  { node }: PreparedNode,
+  { component, role }: Part,
+): Promise<PostgresSource> {
   const about = { id: `${node.name}/${component}`, node: node.name, component: ComponentName.parse(component), role };
   const reached = await reachInRds(loaded, { ...about, config: node }, undefined);
   if (typeof reached === 'string') throw new SourceUnusable(reached, 'Look at it in RDS.');
@@ -139,7 +147,8 @@ export function serverCapture(
     },
     take: async (order, watch) => {
       const { read, servers } = await quieten(order, watch);
-      const [own, server] = [read.get(component), servers.rds.get(component)];
+      const own = read.get(component);
+      const server = servers.rds.get(component);
       if (own === undefined || server === undefined) throw new Error(`${component} was not captured with its server`);
       return { ...server, startedAt: own.at, reading: own.reading, notes: { ...server.notes, ...own.notes } };
     },

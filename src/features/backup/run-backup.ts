@@ -1,19 +1,19 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Interrupted } from '../../cli/exit-codes.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Manifest, Reason } from '../../core/sets/manifest.ts';
 import type { PendingSnapshot } from '../../core/sets/volumes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { isHolderDead, createHolderId } from '../../local/holder.ts';
+import { createHolderId, isHolderDead } from '../../local/holder.ts';
 import { refillReserve } from '../../local/reserve.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
-import { type PreparedNode, buildRun } from '../shared/nodes.ts';
+import { buildRun, type PreparedNode } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
@@ -54,16 +54,11 @@ export interface BackupResult {
 }
 
 /** Another run is at this slot. */
-export class SlotRunning extends LedgerholdError {
-  override readonly name = 'SlotRunning';
-  readonly kind = 'external';
-}
+export const SlotRunning = defineError('SlotRunning', 'external');
+export type SlotRunning = InstanceType<typeof SlotRunning>;
 
 /** A built file of the package is missing. */
-export class NotBuilt extends LedgerholdError {
-  override readonly name = 'NotBuilt';
-  readonly kind = 'usage';
-}
+export const NotBuilt = defineError('NotBuilt', 'usage');
 
 /** Runs the backup workflow once in this process. Rejects with the error that ended it; then there is no new set. */
 export async function runBackup(
@@ -79,13 +74,19 @@ export async function runBackup(
   await refuseTwin(vault, run.node, request.slot);
   const doubt = await oldNodeDoubt(vault, prepared.node);
   if (doubt !== undefined) warn(`${doubt.text}. ${doubt.remedy}`);
-  const [signer, encryption] = [await openVaultSigner(loaded, vault), await openEncryption(loaded)];
+  const signer = await openVaultSigner(loaded, vault);
+  const encryption = await openEncryption(loaded);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
   const captures = capturesOf(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
   const workflow = createBackupRuntime(await workflowDefinition('backup'), {
-    ...{ vault, clock, signer, holderGone: isHolderDead, protocolNamed: getProtocol, ...world },
+    vault,
+    clock,
+    signer,
+    holderGone: isHolderDead,
+    protocolNamed: getProtocol,
+    ...world,
     captures: localCaptures(captures, onCapture),
   });
   const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {

@@ -1,5 +1,5 @@
-import { type ExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
 import type { CliContext } from '../../cli/command.ts';
+import { type ExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getSignatureKey } from '../../vault/layout.ts';
 import type { StoredSet } from '../../vault/manifests.ts';

@@ -4,13 +4,13 @@ import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
 import {
   chooseDefaultRetention,
+  computeSnapshotBudgets,
+  describeBudgetOverrun,
   type Keep,
   LIMITS,
-  describeBudgetOverrun,
+  listSnapshotNodes,
   type SnapshotBudget,
   type SnapshotLimits,
-  computeSnapshotBudgets,
-  listSnapshotNodes,
 } from '../../core/snapshots/budget.ts';
 import { snapshotSources } from './snapshot-sources.ts';
 
@@ -23,7 +23,9 @@ const inRds = (config: Config) => listSnapshotNodes(getBackupNodes(config), getC
 
 /** The retention of a node's sets. Without one in the config, only nodes with snapshots have any: these have a quota. */
 export function keepOf(config: Config, node: SetNode): Keep {
-  return config.retention ?? (snapshotSources(node).length > 0 ? chooseDefaultRetention(inRds(config)) : undefined) ?? {};
+  return (
+    config.retention ?? (snapshotSources(node).length > 0 ? chooseDefaultRetention(inRds(config)) : undefined) ?? {}
+  );
 }
 
 /** The snapshots that the deployed network needs. Empty if none of its nodes has a database in RDS. */

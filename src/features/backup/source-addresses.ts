@@ -4,7 +4,11 @@ import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import { areDifferentSources, assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
+import {
+  areDifferentSources,
+  assertBackupAllowed,
+  listPossiblyReplacedSources,
+} from '../../core/restore/backup-guard.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
@@ -12,9 +16,9 @@ import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { describeSource } from '../../io/postgres/connection.ts';
 import { readDocument } from '../../vault/documents.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** Addresses as receipts have them, by component. */

@@ -8,22 +8,22 @@ import { EndReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { isHolderDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readDocument } from '../../vault/documents.ts';
 import {
   getDrillsPrefix,
   getLeasesPrefix,
   getManifestKey,
-  parseKeyNumber,
   getTakeoversPrefix,
   getTombstoneKey,
+  parseKeyNumber,
 } from '../../vault/layout.ts';
 import { readLease } from '../../vault/leases.ts';
 import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
 import { listManifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { findNewestRestore } from '../../vault/restores.ts';
-import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readNewestTakeover } from '../../vault/takeovers.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 
 /** The state of a node's backup, read from the vault. */
 export interface Standing {

@@ -7,8 +7,8 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { readManifest } from '../../vault/manifests.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { loadedIfThere } from '../shared/config.ts';
 import { createHttpCalls } from '../shared/ledger-ports.ts';
 

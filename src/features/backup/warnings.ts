@@ -7,7 +7,7 @@ import type { Config, VaultLocation } from '../../config/schema.ts';
 import { getTopologyWarnings } from '../../config/topology.ts';
 import type { Vault } from '../../core/vault.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
-import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';

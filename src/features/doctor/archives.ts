@@ -1,14 +1,14 @@
-import { formatSeconds } from '../shared/format.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { formatIsoSeconds } from '../../core/restore/points.ts';
 import { formatResets } from '../../core/restore/server-steps.ts';
-import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import type { Archive } from '../../io/postgres/wal/archive.ts';
 import { type Archiver, readArchiver } from '../../io/postgres/wal/archiver.ts';
 import { openBackrest } from '../../io/postgres/wal/backrest.ts';
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
 import { type ArchivedServer, archivedServer, archiveOf, serverKey } from '../restore/plan/wal/servers.ts';
+import { formatSeconds } from '../shared/format.ts';
 import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
 
 /** pgBackRest has a complete and current archive of every server for which the config names one. */

@@ -115,7 +115,8 @@ async function reachFinding(
   const whole = `${name}: ${monitor.name} has complete blocks`;
   // Pruning never removes block 0.
   if (head === 0 ? await gives(0) : (await gives(0)) && (await gives(1))) return ok(`${whole}, from genesis on`);
-  let [missing, given] = [head === 0 ? 0 : 1, head + 1];
+  let missing = head === 0 ? 0 : 1;
+  let given = head + 1;
   while (given - missing > 1) {
     const middle = Math.floor((missing + given) / 2);
     if (await gives(middle)) given = middle;

@@ -1,5 +1,5 @@
-import { type ExitCode, getExitCode } from '../../cli/exit-codes.ts';
 import type { CliContext } from '../../cli/command.ts';
+import { type ExitCode, getExitCode } from '../../cli/exit-codes.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';

@@ -1,8 +1,12 @@
 import { comparisonText } from '../../cli/render/sets/backup.ts';
-import { formatBytes } from '../shared/format.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
-import { type ComponentReading, describePrunedReaders, evaluateInvariants, type Reading } from '../../core/sets/positions.ts';
-import { parseConnection, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import {
+  type ComponentReading,
+  describePrunedReaders,
+  evaluateInvariants,
+  type Reading,
+} from '../../core/sets/positions.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { findDumpTool } from '../../io/postgres/dumps/tool.ts';
 import { findMissingPermissions } from '../../io/postgres/restores/preflight.ts';
 import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
@@ -17,6 +21,7 @@ import { databaseVolumes } from '../backup/own-snapshots.ts';
 import { checkVolume } from '../backup/volumes/take.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
 import { restoreSources } from '../restore/plan/sources.ts';
+import { formatBytes } from '../shared/format.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
 

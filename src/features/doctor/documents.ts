@@ -1,7 +1,7 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { getRestorePolicy } from '../../config/restore-policy.ts';
 import { formatSetId } from '../../core/names.ts';
-import { getAgeWarning, classifySetAge } from '../../core/restore/set-age.ts';
+import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
 import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';

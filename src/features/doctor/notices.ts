@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { readSecret, findSecrets } from '../../config/secrets.ts';
+import { findSecrets, readSecret } from '../../config/secrets.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { type Check, type Finding, fail, findingsOf, ok } from './check.ts';
 

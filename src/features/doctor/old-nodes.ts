@@ -19,7 +19,9 @@ export const oldNodesCheck: Check = {
         // Only a warning: the config may be deployed already, and the next set still to come.
         const outdated = await findOutdatedDeployment(vault, config, node);
         return [
-          ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) => warn(message, remedy)),
+          ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) =>
+            warn(message, remedy),
+          ),
           ...(doubt === undefined ? [] : [warn(doubt.text, doubt.remedy)]),
           ...(outdated === undefined ? [] : [warn(outdated.message, outdated.remedy)]),
         ];

@@ -2,9 +2,15 @@ import type { CliContext } from '../../cli/command.ts';
 import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import {
+  type DetectedReplication,
+  detectReplication,
+  listReplicationConcerns,
+  type Mode,
+  type Replicated,
+} from '../../core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
-import { listReplicationConcerns, type DetectedReplication, detectReplication, type Mode, type Replicated } from '../../core/replication/posture.ts';
-import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
 import { openSession, type Session } from '../../io/postgres/sessions/session.ts';
 import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
@@ -129,7 +135,10 @@ async function asked(source: PostgresSource, environment: CliContext['env'], isM
   const session = await openSession(connection, { environment });
   try {
     const primary = await readPrimary(session, connection);
-    return { primary, cost: isMeasured && detectReplication(primary).mode === 'synchronous' ? await costIn(session) : undefined };
+    return {
+      primary,
+      cost: isMeasured && detectReplication(primary).mode === 'synchronous' ? await costIn(session) : undefined,
+    };
   } finally {
     await session.close();
   }

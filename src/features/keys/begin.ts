@@ -1,11 +1,11 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { backup } from '../../cli/commands/sets/backup.ts';
 import { rotationNouns, safeText, unsafeText } from '../../cli/render/rotation.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { Instant, type Slot, formatSetId } from '../../core/names.ts';
-import { type Holder, findKeyHolders, type KeysByComponent } from '../../core/rotation/compare.ts';
+import { formatSetId, Instant, type Slot } from '../../core/names.ts';
+import { findKeyHolders, type Holder, type KeysByComponent } from '../../core/rotation/compare.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -15,7 +15,7 @@ import { loadTrustedKeys } from '../../vault/trust.ts';
 import { slotRunning } from '../backup/run-backup.ts';
 import { DeploymentOutdated } from '../backup/source-addresses.ts';
 import { standingOf } from '../backup/standing.ts';
-import { type LoadedConfig, loadConfig, getNode, openSigner } from '../shared/config.ts';
+import { getNode, type LoadedConfig, loadConfig, openSigner } from '../shared/config.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
@@ -57,7 +57,13 @@ export async function rotationBegin(shell: CliContext, flags: BeginFlags): Promi
 }
 
 /** Records the keys in RDS before the run takes its snapshots. If that fails, only warns: the set is of use all the same. */
-async function keepSeen({ clock, warn }: CliContext, loaded: LoadedConfig, node: SetNode, slot: Slot, { keys, inRds }: KeysNow) {
+async function keepSeen(
+  { clock, warn }: CliContext,
+  loaded: LoadedConfig,
+  node: SetNode,
+  slot: Slot,
+  { keys, inRds }: KeysNow,
+) {
   const seen = Object.fromEntries(
     [...keys].filter(([name]) => inRds.includes(name)).map(([name, each]) => [name, [...each.keys]]),
   );
@@ -75,7 +81,13 @@ async function keepSeen({ clock, warn }: CliContext, loaded: LoadedConfig, node:
 }
 
 /** A person may have given the key that is to be revoked. */
-async function warnIfOld(shell: CliContext, loaded: LoadedConfig, vault: Vault, set: StoredManifest, key: string): Promise<void> {
+async function warnIfOld(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  vault: Vault,
+  set: StoredManifest,
+  key: string,
+): Promise<void> {
   const why = await whyOld(loaded, vault, set, key);
   if (why === undefined) return;
   shell.warn(
@@ -88,11 +100,16 @@ async function whyOld(loaded: LoadedConfig, vault: Vault, { value }: StoredManif
   const { node, seq } = value;
   const before = seq === 1 ? undefined : await readManifest(vault, node, seq - 1);
   const held =
-    before?.value.components.flatMap(({ component }) => getSetKeyFingerprints(before.value.facts, component) ?? []) ?? [];
+    before?.value.components.flatMap(({ component }) => getSetKeyFingerprints(before.value.facts, component) ?? []) ??
+    [];
   if (before !== undefined && held.includes(key))
     return `${key} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
   if (held.length > 0) return undefined;
-  const seen = await findPreviousSeenKeys(vault, await loadTrustedKeys(vault, await readConfigPublicKeys(loaded)), value);
+  const seen = await findPreviousSeenKeys(
+    vault,
+    await loadTrustedKeys(vault, await readConfigPublicKeys(loaded)),
+    value,
+  );
   if (seen !== undefined && Object.values(seen.keys).flat().includes(key))
     return `${key} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
   return `it is not known whether ${key} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
@@ -116,7 +133,12 @@ interface Found {
   readonly now: KeysNow;
 }
 
-async function nodeWith(shell: CliContext, loaded: LoadedConfig, wanted: string, name: string | undefined): Promise<Found> {
+async function nodeWith(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  wanted: string,
+  name: string | undefined,
+): Promise<Found> {
   const named = name === undefined ? undefined : getNode(loaded.config, name);
   const nodes = (named === undefined ? loaded.config.nodes : [named]).filter(isSetNode);
   const read = new Map<string, KeysNow>();

@@ -1,5 +1,5 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { type ExitCode, getExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { isSecondVaultCopiedOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
@@ -110,7 +110,12 @@ interface Second {
 }
 
 /** The second vault, after copying what it lacks. On AWS a workflow copies. */
-async function secondVault(shell: CliContext, loaded: LoadedConfig, node: SetNode, vault: Vault): Promise<Second | undefined> {
+async function secondVault(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  node: SetNode,
+  vault: Vault,
+): Promise<Second | undefined> {
   const { secondVault: location } = loaded.config;
   if (location === undefined) return undefined;
   if (runsOnAws(loaded.config, node) && isSecondVaultCopiedOnAws(loaded.config)) {
@@ -144,7 +149,14 @@ async function faultIn(
       return { exit: 4, what: `${vault.url} does not have ${set}`, remedy: 'Copy it there.' };
     }
     const publicKeys = await readConfigPublicKeys(loaded);
-    const report = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, sets: [set], depth: 'bytes', signal });
+    const report = await verifyVault({
+      vault,
+      publicKeys,
+      protocolNamed: getProtocol,
+      sets: [set],
+      depth: 'bytes',
+      signal,
+    });
     if (report.status === 'proven') return undefined;
     const [worst] = [...report.findings, ...report.sets.flatMap(({ findings }) => findings)].filter(
       ({ level }) => level !== 'note',

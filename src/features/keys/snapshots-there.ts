@@ -1,5 +1,5 @@
-import { getExitCode } from '../../cli/exit-codes.ts';
 import type { CliContext } from '../../cli/command.ts';
+import { getExitCode } from '../../cli/exit-codes.ts';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
@@ -42,7 +42,11 @@ export async function snapshotsMissing(vault: Vault, node: SetNode, set: StoredM
       if (fault !== undefined) missing.push({ exit: 1, what: `${about} ${fault}`, remedy: again });
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
-      missing.push({ exit: getExitCode(error), what: `${about} was not found: ${error.message}`, remedy: error.remedy });
+      missing.push({
+        exit: getExitCode(error),
+        what: `${about} was not found: ${error.message}`,
+        remedy: error.remedy,
+      });
     }
   }
   return missing;
@@ -94,7 +98,9 @@ export async function volumesMissing(shell: CliContext, { value }: StoredManifes
 export const volumesUncopied = (second: Vault, { value }: StoredManifest): Missing[] =>
   value.components
     .filter(
-      ({ component }) => getVolumeSnapshotId(value, component) !== undefined && getSetKeyFingerprints(value.facts, component) !== undefined,
+      ({ component }) =>
+        getVolumeSnapshotId(value, component) !== undefined &&
+        getSetKeyFingerprints(value.facts, component) !== undefined,
     )
     .map(({ component }) => ({
       exit: 4,

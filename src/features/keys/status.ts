@@ -1,10 +1,10 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { rotationNouns, safeText, unsafeText } from '../../cli/render/rotation.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { loadConfig, getNode } from '../shared/config.ts';
+import { getNode, loadConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault } from '../shared/vaults.ts';
 import { judgeSet, verdictOf } from './judge-set.ts';
@@ -37,6 +37,7 @@ export async function rotationStatus(shell: CliContext, flags: StatusFlags): Pro
 }
 
 async function newestOfRotation(vault: Vault, node: string): Promise<StoredManifest | undefined> {
-  for await (const manifest of readManifestsNewestFirst(vault, node)) if (manifest.value.reason === 'pre-revoke') return manifest;
+  for await (const manifest of readManifestsNewestFirst(vault, node))
+    if (manifest.value.reason === 'pre-revoke') return manifest;
   return undefined;
 }

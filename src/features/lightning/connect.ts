@@ -3,10 +3,10 @@ import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
 import { OtherReplica, TargetAway } from './errors.ts';
 import { createTlsCredentials, getPeerPin } from './identity.ts';
-import { RequestChannel } from './request-channel.ts';
 import type { NewestState, NodeReport, ReplicaStatus, Target, Write } from './ports.ts';
+import { RequestChannel } from './request-channel.ts';
 import { packStatements } from './statements.ts';
-import { encodeFrame, KIND, PROTOCOL, encodeUint32 } from './wire.ts';
+import { encodeFrame, encodeUint32, KIND, PROTOCOL } from './wire.ts';
 
 export interface ReplicaAddress {
   readonly host: string;
@@ -55,7 +55,13 @@ const UPLOAD_CHUNK_BYTES = 1024 * 1024;
  */
 export async function connectReplica(options: ReplicaOptions): Promise<Replica> {
   const { host, port, pin, key, node, lease = 0, timeoutMs = 10_000 } = options;
-  const socket = connect({ host, port, ...createTlsCredentials(key), rejectUnauthorized: false, minVersion: 'TLSv1.3' });
+  const socket = connect({
+    host,
+    port,
+    ...createTlsCredentials(key),
+    rejectUnauthorized: false,
+    minVersion: 'TLSv1.3',
+  });
   const channel = new RequestChannel(socket, `the replica at ${host}:${port}`, timeoutMs);
   await channel.opened;
   if (getPeerPin(socket) !== pin) {

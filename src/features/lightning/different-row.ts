@@ -1,6 +1,6 @@
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
-import { findDifferentTable, type Row, iterateRows } from './log/compare.ts';
+import { findDifferentTable, iterateRows, type Row } from './log/compare.ts';
 
 /**
  * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
@@ -12,9 +12,11 @@ export function findDifferentRow(file: string, other: string): string | undefine
   using one = new DatabaseSync(file, { readOnly: true });
   using two = new DatabaseSync(other, { readOnly: true });
   if (!hasTable(one, table) || !hasTable(two, table)) return `${table}, which only one of them has`;
-  const [rows, others] = [iterateRows(one, table), iterateRows(two, table)];
+  const rows = iterateRows(one, table);
+  const others = iterateRows(two, table);
   for (let n = 1; ; n += 1) {
-    const [row, otherRow] = [rows.next().value, others.next().value];
+    const row = rows.next().value;
+    const otherRow = others.next().value;
     if (isDeepStrictEqual(row, otherRow)) continue;
     const found: Row = row ?? otherRow ?? {};
     const key = listPrimaryKeyColumns(one, table).map((column) => `${column} = ${formatSqlValue(found[column])}`);

@@ -23,7 +23,8 @@ export function generatePrivateKey(): string {
 }
 
 /** The pin that identifies a private key to the peer: the SHA-256 of its public key. */
-export const computePin = (privateKeyPem: string): Sha256 => hashPublicKey(createPublicKey(createPrivateKey(privateKeyPem)));
+export const computePin = (privateKeyPem: string): Sha256 =>
+  hashPublicKey(createPublicKey(createPrivateKey(privateKeyPem)));
 
 /** Undefined if the peer presented no certificate. */
 export function getPeerPin(socket: TLSSocket): Sha256 | undefined {
@@ -41,8 +42,13 @@ export function createTlsCredentials(privateKeyPem: string): Credentials {
   const privateKey = createPrivateKey(privateKeyPem);
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const algorithm = encodeSequence(OID.ecdsaWithSha256);
-  const name = encodeSequence(encodeDer(0x31, encodeSequence(OID.commonName, encodeDer(0x0c, Buffer.from('ledgerhold')))));
-  const validity = encodeSequence(encodeDer(0x17, Buffer.from('700101000000Z')), encodeDer(0x18, Buffer.from('99991231235959Z')));
+  const name = encodeSequence(
+    encodeDer(0x31, encodeSequence(OID.commonName, encodeDer(0x0c, Buffer.from('ledgerhold')))),
+  );
+  const validity = encodeSequence(
+    encodeDer(0x17, Buffer.from('700101000000Z')),
+    encodeDer(0x18, Buffer.from('99991231235959Z')),
+  );
   const version3 = encodeDer(0xa0, encodeInteger(2));
   const content = encodeSequence(version3, encodeInteger(1), algorithm, name, validity, name, publicKey);
   const signature = encodeDer(0x03, Buffer.from([0]), sign('sha256', content, privateKey));

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import { getErrorMessage } from '../../core/errors.ts';
 import { TargetAway, WriteRefused } from './errors.ts';
-import { type Frame, FrameDecoder, encodeFrame, KIND } from './wire.ts';
+import { encodeFrame, type Frame, FrameDecoder, KIND } from './wire.ts';
 
 interface PendingRequest {
   readonly kind: number;

@@ -1,3 +1,4 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { DELIVERY_EXITS, getExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
 import {
   memberNouns,
@@ -7,12 +8,11 @@ import {
   unreadableNouns,
   unreadableText,
 } from '../../cli/render/members/members.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { EMPTIED } from '../../core/members/check-reports.ts';
 import { isCheckWanted, type Member, MemberId, SUSPENDED_BY_HAND } from '../../core/members/members.ts';
 import { checkMember } from '../../vault/members/check.ts';
-import { updateMember, readMember, readMembers, registerDestination } from '../../vault/members/members.ts';
+import { readMember, readMembers, registerDestination, updateMember } from '../../vault/members/members.ts';
 import { loadConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { isOff } from './deliver-now.ts';
@@ -104,9 +104,11 @@ export async function membersCheck(shell: CliContext, _: object, [id]: Args): Pr
     exit: pickWorstExitCode([wrong ? 1 : 0, ...unchecked.map(({ fault }) => getExitCode(fault))]),
     code: wrong ? 'CHECK_FAILED' : unchecked.length > 0 ? 'NOT_CHECKED' : theirs.length > 0 ? 'CHECK_ASKED' : 'CHECKED',
     data: {
-      ...{ members: checked.map(memberNouns), asked: theirs.map(({ member }) => member) },
+      members: checked.map(memberNouns),
+      asked: theirs.map(({ member }) => member),
       unchecked: unchecked.map(({ id: member, fault: { name, message, remedy } }) => ({
-        ...{ member, error: { name, message, remedy } },
+        member,
+        error: { name, message, remedy },
       })),
     },
     text: [
@@ -132,7 +134,11 @@ async function checkEach(registry: OpenRegistry, members: readonly Member[]) {
   return { checked, failed };
 }
 
-export async function membersSuspend(shell: CliContext, { reason }: { reason?: string }, [id = '']: Args): Promise<CommandResult> {
+export async function membersSuspend(
+  shell: CliContext,
+  { reason }: { reason?: string },
+  [id = '']: Args,
+): Promise<CommandResult> {
   // It is kept forever and often printed.
   if (reason !== undefined && !/^[^\p{Cc}]{1,300}$/u.test(reason)) {
     throw new UsageError('--reason is empty, too long, or has several lines', 'Give up to 300 characters in one line.');
@@ -163,7 +169,11 @@ export async function membersResume(shell: CliContext, _: object, [id = '']: Arg
  * The last check must be newer than the fault, and without an error. Else this starts a check, and the member must be
  * resumed again afterwards. If a check cannot clear the fault, the remedy is shown instead.
  */
-async function resumeDeployed(registry: OpenRegistry, deployed: DeployedDelivery, member: Member): Promise<CommandResult> {
+async function resumeDeployed(
+  registry: OpenRegistry,
+  deployed: DeployedDelivery,
+  member: Member,
+): Promise<CommandResult> {
   if (member.state === 'suspended' && member.check?.faults.some(({ name }) => name === EMPTIED) === true) {
     return { ...memberOutcome(registry, member), exit: DELIVERY_EXITS.suspended, code: 'MEMBER_SUSPENDED' };
   }

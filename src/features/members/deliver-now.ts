@@ -1,12 +1,12 @@
-import { formatBytes } from '../shared/format.ts';
 import type { CliContext } from '../../cli/command.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { recheckMissingDisk } from '../../vault/members/check.ts';
-import { type DeliverPorts, type DeliverOptions, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
+import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
 import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import { formatBytes } from '../shared/format.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 
 import { deployedDelivery } from './deployed-delivery.ts';

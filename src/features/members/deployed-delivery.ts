@@ -1,5 +1,5 @@
-import { getDeliveryMachineName, buildMemberExecutionName } from '../../core/deployed-names.ts';
-import { ExecutionNameTaken, buildExecutionArn, buildExecutionName } from '../../core/executions.ts';
+import { buildMemberExecutionName, getDeliveryMachineName } from '../../core/deployed-names.ts';
+import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/executions.ts';
 import { isOnAws } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { OpenRegistry } from './members.ts';

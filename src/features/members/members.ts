@@ -3,12 +3,16 @@ import type { CliContext } from '../../cli/command.ts';
 import { getRegionForNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
 import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
-import { createAnotherOwnerFault, createRefusingDestination, createMissingRoleDestination } from '../../core/members/destinations-on-aws.ts';
+import {
+  createAnotherOwnerFault,
+  createMissingRoleDestination,
+  createRefusingDestination,
+} from '../../core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../core/members/members.ts';
 import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { getRegionPartition } from '../../core/partitions.ts';
 import type { Clock } from '../../core/ports.ts';
-import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readUserName } from '../../io/system/user.ts';
 import { createFolderDestination } from '../../local/members/folder-destination.ts';
@@ -34,7 +38,12 @@ export async function openRegistry(
   const vault = await openWritableVault(config.vault, path);
   await claimVaultFormat(vault, config.network);
   return {
-    ...{ loaded, vault, clock, signal, network: config.network, destinationOf: await destinationsOf(loaded, clock) },
+    loaded,
+    vault,
+    clock,
+    signal,
+    network: config.network,
+    destinationOf: await destinationsOf(loaded, clock),
     by: whoActs(),
   };
 }
@@ -53,10 +62,14 @@ export async function destinationsOf(
   const files = folder === undefined ? undefined : new SealedFiles(path(folder));
   return ({ network, member, destination, wasSound }) => {
     if (destination === null) throw new UsageError(`${member} has no destination`, 'Register one: `members add`.');
-    if (destination.kind === 'folder') return createFolderDestination(destination.path, network, member, { wasSound, files });
+    if (destination.kind === 'folder')
+      return createFolderDestination(destination.path, network, member, { wasSound, files });
     const listed = config.members?.find(({ id }) => String(id) === member);
     if (listed !== undefined && 'account' in listed && listed.account !== destination.account) {
-      return createRefusingDestination(`the destination of ${member}`, createAnotherOwnerFault(member, destination.account));
+      return createRefusingDestination(
+        `the destination of ${member}`,
+        createAnotherOwnerFault(member, destination.account),
+      );
     }
     const address = { destination, network, member, wasSound };
     if (destination.endpoint !== undefined) return openS3Destination(address, clock);
@@ -67,7 +80,12 @@ export async function destinationsOf(
     // The key of the vault's bucket is unknown here. The role's policy names it.
     const partition = operatorPartitionOf(config);
     const source = copied && { ...copied, kmsKey: `arn:${partition}:kms:*:${operatorAccount}:key/*` };
-    const roleArn = buildDeliveryRoleArn({ network, operatorAccount, operatorRegion: getRegionForNames(config), partition });
+    const roleArn = buildDeliveryRoleArn({
+      network,
+      operatorAccount,
+      operatorRegion: getRegionForNames(config),
+      partition,
+    });
     return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);
   };
 }
@@ -144,7 +162,10 @@ export function destinationMeant(loaded: LoadedConfig, id: string, flags: Destin
 }
 
 /** Throws `UsageError` for buckets that the API also refuses: a vault's own bucket, and one in another AWS partition. */
-function refuseBucket({ config, secrets: { env } }: LoadedConfig, { bucket, region, endpoint }: BucketDestination): void {
+function refuseBucket(
+  { config, secrets: { env } }: LoadedConfig,
+  { bucket, region, endpoint }: BucketDestination,
+): void {
   const serverOf = (given: string | undefined): string =>
     normalizeServerUrl(given ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
   for (const { s3 } of [config.vault, config.secondVault ?? {}]) {

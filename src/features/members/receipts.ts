@@ -1,10 +1,15 @@
 import { lstat, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { signedNouns } from '../../cli/render/members/members.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { getSignatureKey } from '../../vault/layout.ts';
 import { readDeliveryReceipts } from '../../vault/members/deliveries.ts';
-import { findNewestDocumentSeq, PROOFS, type SignedDocument, readSignedDocuments } from '../../vault/members/documents.ts';
+import {
+  findNewestDocumentSeq,
+  PROOFS,
+  readSignedDocuments,
+  type SignedDocument,
+} from '../../vault/members/documents.ts';
 import { loadConfig } from '../shared/config.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
 import { resolveUserPath } from '../shared/paths.ts';
@@ -38,7 +43,9 @@ export async function membersReceipts(
     exit: 0,
     code: receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS',
     data: {
-      ...{ member, receipts: receipts.map(signedNouns), proofs: proofs.map(signedNouns) },
+      member,
+      receipts: receipts.map(signedNouns),
+      proofs: proofs.map(signedNouns),
       ...(folder !== undefined && { folder }),
     },
     text: [

@@ -1,4 +1,4 @@
-import type { CommandResult, CliContext } from '../../cli/command.ts';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { isChainNode } from '../../config/order.ts';
 import { isDeliveryDue } from '../../core/members/members.ts';
 import { listKnownChains } from '../../vault/manifests.ts';
@@ -17,7 +17,11 @@ export interface SetFlags {
 }
 
 /** Changes the settings that a member may also change by the API. Starts a deployed delivery for the missing files. */
-export async function membersSet(shell: CliContext, asked: SetFlags, [id = '']: readonly string[]): Promise<CommandResult> {
+export async function membersSet(
+  shell: CliContext,
+  asked: SetFlags,
+  [id = '']: readonly string[],
+): Promise<CommandResult> {
   const { target, chainFiles, chains = asked.allChains === true ? null : undefined } = asked;
   if (target === undefined && chains === undefined && chainFiles === undefined) {
     const remedy = 'Give --target, --no-target, --chains, --all-chains, --chain-files or --no-chain-files.';

@@ -1,21 +1,21 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import type { ExitCode } from '../../cli/exit-codes.ts';
 import { leftByPlanText } from '../../cli/render/restore/left-databases.ts';
 import { oldClientsText } from '../../cli/render/restore/old-clients.ts';
 import { restoreProgress } from '../../cli/render/restore/progress.ts';
 import { copiesText, restoredCopiesText } from '../../cli/render/restore/rds.ts';
 import { type Afterwards, appliedText, previewText, undoneText } from '../../cli/render/restore/restore.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { createProtocolLookup } from '../../config/restore-policy.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
 import { isMissingRequiredObject } from '../../core/restore/left-out.ts';
-import { getDatabaseNames, findComponentRestorePoint, type RestorePlan } from '../../core/restore/plan.ts';
-import { type Statement, formatStatement } from '../../core/restore/takeover.ts';
+import { findComponentRestorePoint, getDatabaseNames, type RestorePlan } from '../../core/restore/plan.ts';
+import { formatStatement, type Statement } from '../../core/restore/takeover.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { holding } from '../backup/holding.ts';
 import { askedOr } from '../backup/in-progress.ts';
-import { type LoadedConfig, loadConfig, getNode } from '../shared/config.ts';
+import { getNode, type LoadedConfig, loadConfig } from '../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { decryptionMeant, publicKeysMeant } from '../shared/trust.ts';
@@ -49,7 +49,11 @@ export interface ApplyFlags extends ChainApplyFlags, FencedFlags {
   readonly identity?: string;
 }
 
-export async function restoreApply(shell: CliContext, flags: ApplyFlags, [file = '']: readonly string[]): Promise<CommandResult> {
+export async function restoreApply(
+  shell: CliContext,
+  flags: ApplyFlags,
+  [file = '']: readonly string[],
+): Promise<CommandResult> {
   const plan = await readPlan(shell.cwd, file);
   if (plan.format === 'ledgerhold/chain-restore-plan/1') return restoreChainApply(shell, flags, plan);
   if (plan.components.every(({ target }) => target.kind === 'file')) {
@@ -124,7 +128,8 @@ async function applyDatabases(
       applyPlan(plan, { ...options, ...warningsOf(shell), onStep: progress.tell }),
     );
     await keepRestore(shell, loaded, options.vault, plan, {
-      ...{ act: 'restored', by: options.fencedBy },
+      act: 'restored',
+      by: options.fencedBy,
       databases: applied.map(({ component, database, keptAs }) => ({ component, database, keptAs })),
     });
     await recordRestoreMoves(guarded, plan, prepared);
@@ -231,7 +236,8 @@ async function applySnapshots(
     return { ...restored, databases };
   });
   await keepRestore(shell, loaded, options.vault, plan, {
-    ...{ act: 'restored', by: options.fencedBy },
+    act: 'restored',
+    by: options.fencedBy,
     databases: [
       ...copies.map(({ component, identifier, old }) => {
         const to = findComponentRestorePoint(plan, component);
@@ -284,7 +290,8 @@ async function worldOf(shell: CliContext, plan: RestorePlan, flags: ApplyFlags, 
     protocolNamed: createProtocolLookup(prepared.node),
     source: (component: string) => databaseOf(component, sources),
     environment: omitSecretVariables(shell.env, loaded.config),
-    ...{ clock: shell.clock, signal: shell.signal },
+    clock: shell.clock,
+    signal: shell.signal,
     ...(decrypt === undefined ? {} : { decrypt }),
   };
   const statement = statementOf(flags);

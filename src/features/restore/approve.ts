@@ -1,8 +1,8 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { approvedText } from '../../cli/render/restore/approved.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { createProtocolLookup } from '../../config/restore-policy.ts';
 import { formatStatement } from '../../core/restore/takeover.ts';
-import { loadConfig, getNode, openSigner } from '../shared/config.ts';
+import { getNode, loadConfig, openSigner } from '../shared/config.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
@@ -32,7 +32,9 @@ export async function restoreApprove(
       vault: await openPlanVault(shell, loaded, plan),
       publicKeys: await publicKeysMeant(shell, flags),
       protocolNamed: createProtocolLookup(getNode(loaded.config, plan.node)),
-      ...{ clock: shell.clock, signal: shell.signal, signer: await openSigner(loaded) },
+      clock: shell.clock,
+      signal: shell.signal,
+      signer: await openSigner(loaded),
     },
   );
   return { exit: 0, code: 'APPROVED', data: { approval: entry }, text: approvedText(plan, entry) };

@@ -1,14 +1,14 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { awaitedText, type DedupWait, progressOf } from '../../cli/render/restore/await-dedup.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { defineError } from '../../core/errors.ts';
-import { computeWaitProgress } from '../../core/restore/waits.ts';
 import { parseUserTime } from '../../core/parse-time.ts';
+import { computeWaitProgress } from '../../core/restore/waits.ts';
 import { HostUnreachable, RequestTimedOut } from '../../io/http-errors.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
-import { type LedgerApi, createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
-import { type SynchronizerTime, fetchSynchronizerTimes } from '../../protocols/canton-users/times.ts';
+import { createLedgerApi, type LedgerApi } from '../../protocols/canton-users/ledger-api.ts';
+import { fetchSynchronizerTimes, type SynchronizerTime } from '../../protocols/canton-users/times.ts';
 import { loadConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';

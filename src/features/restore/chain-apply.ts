@@ -1,5 +1,5 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { chainAppliedText, chainPreviewText } from '../../cli/render/restore/chain.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import type { ChainHazard, ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
@@ -9,7 +9,7 @@ import { type LoadedConfig, loadedIfThere } from '../shared/config.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { parseVaultLocation, openVault, openPlanVault } from '../shared/vaults.ts';
+import { openPlanVault, openVault, parseVaultLocation } from '../shared/vaults.ts';
 import { applyChainPlan, checkChainPlan } from './apply/chain/apply.ts';
 import { RestoreConflict } from './apply/chain/errors.ts';
 import { readGenesis } from './apply/chain/restore.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { chainPlanNouns, chainPlanText } from '../../cli/render/restore/chain.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { isChainNode } from '../../config/order.ts';
 import { type ChainRecord, getEndBlock } from '../../core/chain/chain.ts';
-import { Instant, formatSetId } from '../../core/names.ts';
+import { formatSetId, Instant } from '../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../core/restore/chain-plan.ts';
 import type { AcceptableHazard } from '../../core/restore/choose-set.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
@@ -69,13 +69,20 @@ export async function restoreChainPlan(
   const copies = await surveyCopies(shell, loaded, chain, flags.compare);
   const survivors = [...nodes.survivors, ...copies.survivors];
   const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
-  const changed = await writeImportGenesis(method, resolveUserPath(shell.cwd, `${file.replace(/\.json$/, '')}-genesis.json`));
+  const changed = await writeImportGenesis(
+    method,
+    resolveUserPath(shell.cwd, `${file.replace(/\.json$/, '')}-genesis.json`),
+  );
   const hasTessera = (await hasPayloadSets(vault, node)) || findChainConfig(loaded, chain)?.components !== undefined;
   const needsTessera = hasTessera && readTesseraLink(client, args, {}) === 'unset';
   const datadir = flags.datadir ?? 'DATADIR';
   const given = flags.publicKey === undefined ? {} : { publicKey: flags.publicKey };
   const unknown = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
-  const apply = ownCommand(shell, ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown], given);
+  const apply = ownCommand(
+    shell,
+    ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown],
+    given,
+  );
   const described = describeHistory(history, vault, shell.clock.now());
   const importGenesis = changed ?? settings.genesis;
   const networkGenesis = changed === undefined ? undefined : settings.genesis;
@@ -166,7 +173,10 @@ function describeMethod(method: ImportMethod | undefined): string[] {
 /** Asks the program for its version, if it matters for this genesis. */
 async function hazardOfGeth(named: string, read: unknown, env: CliContext['env']): Promise<string | undefined> {
   const binary = needsOldGeth(read) ? await findClient(named, env).catch(unlessAbsent) : undefined;
-  return describeGethIncompatibility(read, binary === undefined ? undefined : { binary, version: await gethVersion(binary, env) });
+  return describeGethIncompatibility(
+    read,
+    binary === undefined ? undefined : { binary, version: await gethVersion(binary, env) },
+  );
 }
 
 /** Undefined if client or genesis is missing: a plan does not need them. */
@@ -204,7 +214,10 @@ const payloadsFirst = (name: string): string =>
   `The private payloads are in the sets of ${name}: restore them first (\`ledgerhold restore plan --node ${name}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const plannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
-  ...{ key: getChainFileKey(node, file.name), file, start: start.number, end: end.number },
+  key: getChainFileKey(node, file.name),
+  file,
+  start: start.number,
+  end: end.number,
 });
 
 const placesIn = (url: string) => (key: string) =>

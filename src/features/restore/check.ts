@@ -1,9 +1,9 @@
 import { dirname, join } from 'node:path';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { checkText } from '../../cli/render/restore/check.ts';
 import { AFTER_FAILOVER } from '../../cli/render/restore/failover.ts';
 import { nameOf } from '../../cli/render/restore/lost-plan.ts';
 import { list } from '../../cli/render/restore/restore.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
 import { loadConfig } from '../shared/config.ts';
@@ -70,7 +70,11 @@ export async function restoreCheck(
 }
 
 /** Checks once, or with `wait` until the waits are over. */
-async function pollChecks(shell: CliContext, wait: boolean | undefined, check: () => Promise<Checked>): Promise<CommandResult> {
+async function pollChecks(
+  shell: CliContext,
+  wait: boolean | undefined,
+  check: () => Promise<Checked>,
+): Promise<CommandResult> {
   for (;;) {
     const checked = await check();
     const waiting = checked.waits.filter(isOpen);

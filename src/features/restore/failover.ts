@@ -1,11 +1,11 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { failoverText } from '../../cli/render/restore/failover.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant } from '../../core/names.ts';
-import { type FailoverAssessment, assessFailover, sortSourcesFirst } from '../../core/replication/failover.ts';
+import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { listAffectedParts } from '../../core/restore/network-plan.ts';
 import type { Command } from '../../core/restore/plan.ts';
-import { quoteShellPath, quoteShellArg } from '../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import { loadConfig } from '../shared/config.ts';
 import { writeNewFile } from '../shared/new-file.ts';

@@ -6,13 +6,13 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { FactQuery } from '../../core/sets/facts.ts';
 import type { Vault } from '../../core/vault.ts';
-import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { readDatabaseRows, readDumpRows } from '../../io/postgres/dumped-rows.ts';
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
 import { readUserName } from '../../io/system/user.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '../../protocols/ledger-command.ts';
-import { type Deletion, createLedgerRecords } from '../../vault/ledger-records.ts';
+import { createLedgerRecords, type Deletion } from '../../vault/ledger-records.ts';
 import { loadTrustedKeys } from '../../vault/trust.ts';
 import { newestReadable } from '../doctor/ledgers.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
@@ -63,7 +63,10 @@ export function verbPorts(
     },
     writeSecret: (path, bytes) => writeSecretly(path, bytes, signal),
     records: createLedgerRecords(node.protocol, {
-      ...{ vault, signal, network: loaded.config.network, node: node.name },
+      vault,
+      signal,
+      network: loaded.config.network,
+      node: node.name,
       signer: () => openVaultSigner(loaded, vault),
       trust: async () => loadTrustedKeys(vault, await publicKeysMeant(shell, keys)),
       encryption: () => openEncryption(loaded),
@@ -76,7 +79,10 @@ export function verbPorts(
 }
 
 /** As for retention: this machine deletes nothing in the bucket of a second vault. */
-async function deletionIn({ config: { vault: first, secondVault }, path }: LoadedConfig, vault: Vault): Promise<Deletion> {
+async function deletionIn(
+  { config: { vault: first, secondVault }, path }: LoadedConfig,
+  vault: Vault,
+): Promise<Deletion> {
   const place = { vault, janitor: await openJanitor(first, path) };
   const hidden = first.s3 === undefined ? [] : [`${vault.url}: hidden, until the bucket’s lifecycle rule deletes it`];
   if (secondVault === undefined) return { places: [place], remains: hidden };
@@ -102,7 +108,9 @@ async function readGiven(path: string, maxBytes: number): Promise<{ readonly pat
   }
 }
 
-const toolOptions = ({ env }: CliContext, { config }: LoadedConfig): ToolOptions => ({ environment: omitSecretVariables(env, config) });
+const toolOptions = ({ env }: CliContext, { config }: LoadedConfig): ToolOptions => ({
+  environment: omitSecretVariables(env, config),
+});
 
 /** Undefined if the config has no address for this role, such as of one in RDS. */
 async function databaseOf(loaded: LoadedConfig, node: SetNode, role: string): Promise<PostgresSource | undefined> {

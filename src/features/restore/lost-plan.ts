@@ -1,26 +1,33 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { lostPlanText } from '../../cli/render/restore/lost-plan.ts';
 import { runbook } from '../../cli/render/restore/runbook.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant, NetworkName } from '../../core/names.ts';
 import { type AcceptableHazard, getUsableDeadline } from '../../core/restore/choose-set.ts';
 import type { Decision } from '../../core/restore/choose-states.ts';
 import type { State } from '../../core/restore/fit.ts';
 import type { PlannedChoices } from '../../core/restore/fitting-sets.ts';
 import { expandToSharedServers } from '../../core/restore/logged-servers.ts';
-import { listAffectedParts, NetworkPlan, includeReaders } from '../../core/restore/network-plan.ts';
+import { includeReaders, listAffectedParts, NetworkPlan } from '../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
-import { describeNewerSets, type Point, findEarliestRestorePoint, groupPointsByServer, toPointInTimePlan, addPointStates } from '../../core/restore/points.ts';
+import {
+  addPointStates,
+  describeNewerSets,
+  findEarliestRestorePoint,
+  groupPointsByServer,
+  type Point,
+  toPointInTimePlan,
+} from '../../core/restore/points.ts';
 import { buildAllServerSteps, describeServerDataLoss } from '../../core/restore/server-steps.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { NoSuchSet } from '../../vault/manifests.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
+import { NoSuchSet } from '../../vault/manifests.ts';
 import { withReadCache } from '../../vault/verify/read-cache.ts';
-import { type VerifySetOptions, loadVerifiedSet } from '../../vault/verify/verified-set.ts';
+import { loadVerifiedSet, type VerifySetOptions } from '../../vault/verify/verified-set.ts';
 import { type LoadedConfig, loadConfig } from '../shared/config.ts';
 import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
@@ -77,7 +84,10 @@ export async function restoreLostPlan(shell: CliContext, flags: LostPlanFlags): 
   const found = await survey(shell, loaded, configured, leaving, options);
   const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
   const { fits, decisions } = await chooseWholeStates(shell, found, {
-    ...{ prove, laws, repairedFirst: Object.keys(repairs), withRepairs: flags.withRepairs === true },
+    prove,
+    laws,
+    repairedFirst: Object.keys(repairs),
+    withRepairs: flags.withRepairs === true,
     completed: (parts) => (meant === undefined ? parts : addPointStates(parts, meant.points, meant.at)),
   });
   const surveyed = { ...found, parts: decisions.map(({ part }) => part) };
@@ -289,12 +299,15 @@ function cautionsFor({ configured, decisions, surveyed, meant }: World): Network
   const chosen = (kind: Decision['choice']['kind']) => {
     return new Set(decisions.flatMap(({ part, choice }) => (choice.kind === kind ? [part.id] : [])));
   };
-  const [fromSets, byLog] = [chosen('set'), chosen('time')];
+  const fromSets = chosen('set');
+  const byLog = chosen('time');
   const aboutLogs = [
     ...[...(meant?.unlogged ?? [])]
       .filter(([id]) => fromSets.has(id))
       .map(([id, why]) => [id, `it comes from a set, not from a log: ${why}`] as const),
-    ...[...(meant === undefined ? [] : describeNewerSets(surveyed.parts, meant.points))].filter(([id]) => byLog.has(id)),
+    ...[...(meant === undefined ? [] : describeNewerSets(surveyed.parts, meant.points))].filter(([id]) =>
+      byLog.has(id),
+    ),
   ];
   const ofSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
     const { config } = configured[index] ?? {};
@@ -307,7 +320,8 @@ function cautionsFor({ configured, decisions, surveyed, meant }: World): Network
     );
     return [
       ...limits.map(({ name, value }) => ({
-        ...{ kind: 'reader' as const, about: part.id },
+        kind: 'reader' as const,
+        about: part.id,
         text: `its ${name} is ${value}: ${outsideReader?.text}`,
       })),
       ...(upgrade === undefined ? [] : [{ kind: 'upgrade' as const, about: part.id, text: upgrade }]),

@@ -1,11 +1,11 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { putBackText, soundText } from '../../cli/render/restore/node.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import type { OldNode, Statement, Takeover } from '../../core/restore/takeover.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { NodePorts } from '../../protocols/fetched.ts';
 import type { SetNode } from '../../protocols/node-schema.ts';
-import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import { recordTakeover } from '../../vault/takeovers.ts';
 import { GATE, whileHalted } from '../backup/capture/halts.ts';
 import { haltPorts, startStoppedFirst } from '../backup/halts.ts';

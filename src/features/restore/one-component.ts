@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { onlyText } from '../../cli/render/restore/restore.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
-import { findIdentitiesAbsence, describeAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
+import { describeAbsence, findIdentitiesAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import { openArtifact } from '../../vault/artifact.ts';
@@ -145,7 +145,11 @@ export async function writeSecretly(
  * Unpacks an archive into a new folder that only its owner can read, or into an empty one. The folder appears when all of its
  * files are there. Rejects with `FileExists`, `FileNotWritten` or `NotUnpacked`.
  */
-async function unpackSecretly(path: string, archive: AsyncIterable<Uint8Array>, { env, signal }: CliContext): Promise<void> {
+async function unpackSecretly(
+  path: string,
+  archive: AsyncIterable<Uint8Array>,
+  { env, signal }: CliContext,
+): Promise<void> {
   await refuseFull(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
   await mkdir(unfinished, { mode: 0o700 }).catch((cause: unknown) => {
@@ -167,7 +171,8 @@ async function unpackSecretly(path: string, archive: AsyncIterable<Uint8Array>, 
  * file now, that one fails, as one of the two must.
  */
 async function removeUnfinished(path: string): Promise<void> {
-  const [folder, start] = [dirname(path), `${basename(path)}.unfinished-`];
+  const folder = dirname(path);
+  const start = `${basename(path)}.unfinished-`;
   const names = await readdir(folder).catch(() => []);
   for (const name of names) if (name.startsWith(start)) await rm(join(folder, name), { force: true, recursive: true });
 }

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../core/restore/network-plan.ts';
@@ -10,10 +10,7 @@ import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** The file is not a plan that this version supports. */
-export class PlanUnreadable extends LedgerholdError {
-  override readonly name = 'PlanUnreadable';
-  readonly kind = 'usage';
-}
+export const PlanUnreadable = defineError('PlanUnreadable', 'usage');
 
 export type AnyPlan = RestorePlan | ChainRestorePlan;
 

@@ -1,8 +1,8 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { planNouns, planText } from '../../cli/render/restore/restore.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { ACCEPTABLE_HAZARDS, getUsableDeadline } from '../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
-import { LogMissing, type Point, findEarliestRestorePoint, toPointInTimePlan } from '../../core/restore/points.ts';
+import { findEarliestRestorePoint, LogMissing, type Point, toPointInTimePlan } from '../../core/restore/points.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findChainSet } from '../../vault/chain/chain-set.ts';
@@ -59,7 +59,11 @@ export async function restorePlan(shell: CliContext, given: PlanFlags): Promise<
 }
 
 /** `earlier`: the sets that were just planned for other nodes. */
-async function planOneNode(shell: CliContext, given: PlanFlags, earlier: readonly string[] = []): Promise<CommandResult> {
+async function planOneNode(
+  shell: CliContext,
+  given: PlanFlags,
+  earlier: readonly string[] = [],
+): Promise<CommandResult> {
   const now = shell.clock.now();
   const vault = withReadCache(await vaultMeant(shell, given));
   const flags = await withOwnNode(shell, given, await nodesFor(vault, given.set));
@@ -72,7 +76,12 @@ async function planOneNode(shell: CliContext, given: PlanFlags, earlier: readonl
     return restoreChainPlan(shell, flags, chain, vault, config, chainSet);
   }
   const accept = flags.accept ?? [];
-  const prove = { vault, publicKeys: await publicKeysMeant(shell, flags), protocolNamed: getProtocol, signal: shell.signal };
+  const prove = {
+    vault,
+    publicKeys: await publicKeysMeant(shell, flags),
+    protocolNamed: getProtocol,
+    signal: shell.signal,
+  };
   if (prove.publicKeys.length === 0 && !accept.includes('unproven')) throw keyMissing();
   const set = flags.set === undefined ? undefined : (await findSet(vault, flags.set, flags.node)).id;
   const name = set?.split('/')[0] ?? (await nodeMeant(vault, flags.node));

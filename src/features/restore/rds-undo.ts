@@ -1,5 +1,5 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { renderUndoneCopies } from '../../cli/render/restore/rds.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant } from '../../core/names.ts';
 import { getDatabaseNames, type RestorePlan } from '../../core/restore/plan.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
@@ -26,7 +26,11 @@ interface UndoContext {
  * Records that the node goes back to its old instances, so that runs take these again and refuse the restored ones. Undoes the
  * plan's dumps, and changes nothing in RDS.
  */
-export async function undoSnapshots(shell: CliContext, plan: RestorePlan, context: UndoContext): Promise<CommandResult> {
+export async function undoSnapshots(
+  shell: CliContext,
+  plan: RestorePlan,
+  context: UndoContext,
+): Promise<CommandResult> {
   const { file, loaded, options } = context;
   const { vault, fencedBy } = options;
   const digest = computePlanDigest(plan);

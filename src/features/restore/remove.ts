@@ -1,9 +1,9 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { orphanText, removedText } from '../../cli/render/restore/left-databases.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { getPayloadNodes } from '../../config/payloads.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { findNewestSetSeq, readManifest } from '../../vault/manifests.ts';
-import { loadConfig, getNode } from '../shared/config.ts';
+import { getNode, loadConfig } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
 import { type FoundDatabase, removeLeftDatabases } from './apply/left-databases.ts';

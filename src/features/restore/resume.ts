@@ -1,9 +1,9 @@
-import type { CommandResult, CliContext } from '../../cli/command.ts';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { findImpliedReplacement, findReplacement, type Move } from '../../core/restore/backup-guard.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
 import { listAddresses } from '../backup/source-addresses.ts';
-import { loadConfig, getNode } from '../shared/config.ts';
+import { getNode, loadConfig } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { addGuardEntry } from './plan/guard/entries.ts';

@@ -11,12 +11,12 @@ import { createFolderVault } from '../../local/folder-vault.ts';
 import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
 import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
 import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
-import { readMembers } from '../../vault/members/members.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
+import { readMembers } from '../../vault/members/members.ts';
 import { readAddress } from '../backup/chain/source.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { parseVaultLocation, openVault } from '../shared/vaults.ts';
+import { openVault, parseVaultLocation } from '../shared/vaults.ts';
 import { refuseDoubt, soundHistory } from './apply/chain/sound-history.ts';
 import { compareSurvivor, compareWithHighest, openHistoryBranch } from './apply/chain/survivors.ts';
 
@@ -76,7 +76,9 @@ export async function surveyNodes(
   });
   const nodes = [...given, ...(loaded && config ? listConfiguredNodes(loaded, config, signal) : [])];
   const restored = openHistoryBranch(chain.vault, chain.records);
-  const compared = await mapConcurrent(nodes, ({ name, open }) => compareSurvivor({ name, kind: 'node' }, open, restored));
+  const compared = await mapConcurrent(nodes, ({ name, open }) =>
+    compareSurvivor({ name, kind: 'node' }, open, restored),
+  );
   const survivors = await compareWithHighest(compared, (index) => nodes[index]?.open());
   assertCompared(survivors.slice(0, given.length), '--survivor');
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));

@@ -1,5 +1,5 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { usersText } from '../../cli/render/restore/users.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { type RestoreUsersResult, restoreMissingUsers } from '../../protocols/canton-users/restore-users.ts';

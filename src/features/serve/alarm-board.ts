@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { ALARMS, getRunbookPath, type ServeAlarm } from '../../core/alarms/alarms.ts';
-import { defineError, LedgerholdError, getErrorMessage } from '../../core/errors.ts';
+import { defineError, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { escapeInvisible } from '../../core/printable.ts';
 import type { ValueStore } from '../../local/json-store.ts';
@@ -92,8 +92,15 @@ export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts
     const runbook = getRunbookPath(alarm);
     warn(`${node}: ${alarm} ${state}: ${what} (${runbook})`);
     const notice: Notice = {
-      ...{ format: 'ledgerhold/notice/1', network, node, alarm, state, at: clock.now().toISOString() },
-      ...{ means: ALARMS[alarm].means, what: readable(what), runbook },
+      format: 'ledgerhold/notice/1',
+      network,
+      node,
+      alarm,
+      state,
+      at: clock.now().toISOString(),
+      means: ALARMS[alarm].means,
+      what: readable(what),
+      runbook,
       ...(slot !== undefined && { slot }),
       ...(error !== undefined && { error: errorOf(error) }),
     };

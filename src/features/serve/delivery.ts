@@ -1,5 +1,4 @@
 import pLimit from 'p-limit';
-import { formatBytes } from '../shared/format.ts';
 import type { CliContext } from '../../cli/command.ts';
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
@@ -14,6 +13,7 @@ import { deliverNow, isOff, ownOf } from '../members/deliver-now.ts';
 import { lookAtMembers } from '../members/look.ts';
 import type { OpenRegistry } from '../members/members.ts';
 import { openSigner } from '../shared/config.ts';
+import { formatBytes } from '../shared/format.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 
 interface TurnPorts {
@@ -140,7 +140,9 @@ async function updateAlarms({ registry, note, alarms, signal }: Turn): Promise<v
   for (const { member, chains, lastReceiptAt } of statuses) {
     if (isOff(registry, member)) continue;
     const behindSince = chains.map((chain) => chain.behindSince);
-    for (const [alarm, what] of Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()))) {
+    for (const [alarm, what] of Object.entries(
+      evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),
+    )) {
       const name = alarm as ServeAlarm;
       if (what !== undefined) await alarms.raise(name, member.member, member.fault?.name ?? '', { what }, signal);
       // With a damaged chain it is unknown if a member has everything.

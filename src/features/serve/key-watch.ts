@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { KmsKeyStatus } from '../../core/kms.ts';
 import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
-import { type RetainedSets, createRetainedSetsReader } from '../../vault/rotation/retained-sets.ts';
+import { createRetainedSetsReader, type RetainedSets } from '../../vault/rotation/retained-sets.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { StepsWorld } from './steps.ts';
 

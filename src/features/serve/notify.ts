@@ -48,9 +48,12 @@ export function commandChannel({ argv: [program = '', ...args], cwd, env }: Comm
 const CHECK_COMMAND = 'Run the command of `notify.command` by hand, with a line of JSON on its stdin.';
 
 const described = ({ alarm, state, network, node, what }: Notice): Record<string, string> => ({
-  ...{ LEDGERHOLD_ALARM: alarm, LEDGERHOLD_STATE: state, LEDGERHOLD_NETWORK: network },
+  LEDGERHOLD_ALARM: alarm,
+  LEDGERHOLD_STATE: state,
+  LEDGERHOLD_NETWORK: network,
   // The environment allows no NUL, and about 100 kB in all.
-  ...{ LEDGERHOLD_NODE: node, LEDGERHOLD_WHAT: what.replaceAll('\0', ' ').slice(0, 2000) },
+  LEDGERHOLD_NODE: node,
+  LEDGERHOLD_WHAT: what.replaceAll('\0', ' ').slice(0, 2000),
 });
 
 async function spawned(

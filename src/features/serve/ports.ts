@@ -1,13 +1,13 @@
-import { Interrupted } from '../../cli/exit-codes.ts';
 import type { CliContext } from '../../cli/command.ts';
-import { getIntervalSeconds, getInitialSettings } from '../../config/every.ts';
+import { Interrupted } from '../../cli/exit-codes.ts';
+import { getInitialSettings, getIntervalSeconds } from '../../config/every.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getPayloadNode } from '../../config/payloads.ts';
-import { readSecret, SecretMissing, findSecrets } from '../../config/secrets.ts';
+import { findSecrets, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { findDueSlot, getIntervalSeconds as settingsEvery } from '../../core/chain/settings.ts';
-import { LedgerholdError, getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { createSchedule } from '../../core/schedule.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -16,10 +16,10 @@ import { allowOrigins } from '../../io/http-guard.ts';
 import { createJsonStore } from '../../local/json-store.ts';
 import { pause } from '../../local/timers.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
-import { findNewestSignedManifest, findContinuationSlot } from '../../vault/chain/newest-history.ts';
+import { findContinuationSlot, findNewestSignedManifest } from '../../vault/chain/newest-history.ts';
 import { findRecentReplacement, readRecoveryPoint } from '../../vault/chain/observations.ts';
 import { readCurrentSettings } from '../../vault/chain/settings.ts';
-import { readManifestsNewestFirst, findNewestVerifiedSet } from '../../vault/sets/newest.ts';
+import { findNewestVerifiedSet, readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { loadTrustedKeys } from '../../vault/trust.ts';
 import { deploymentOf } from '../backup/chain/on-aws.ts';
 import { startStoppedFirst } from '../backup/halts.ts';
@@ -28,7 +28,7 @@ import { PROCESS_GONE, standingOf } from '../backup/standing.ts';
 import { isCompared, replicationNow } from '../doctor/replication.ts';
 import { replicaFault } from '../lightning/commands/faults.ts';
 import { openRegistry } from '../members/members.ts';
-import { type LoadedConfig, getNode, openSigner } from '../shared/config.ts';
+import { getNode, type LoadedConfig, openSigner } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
@@ -123,10 +123,8 @@ async function servedNodes(shell: CliContext, loaded: LoadedConfig, vault: Vault
   const nodes: ServedNode[] = [];
   // The vault may enable a chain that the config has disabled, without a restart.
   const enabled = loaded.config.nodes.filter((node) => node.enabled || isChainNode(node));
-  const [onAws, here] = [
-    enabled.filter((node) => isOnAws(loaded, node)),
-    enabled.filter((node) => !isOnAws(loaded, node)),
-  ];
+  const onAws = enabled.filter((node) => isOnAws(loaded, node));
+  const here = enabled.filter((node) => !isOnAws(loaded, node));
   for (const { name } of onAws) shell.note(`${name}: its runs and alarms are on AWS, not here`);
   for (const each of here) {
     if (isChainNode(each)) {
@@ -166,7 +164,8 @@ const isOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
 async function expected(vault: Vault, node: EthereumNode, timeZone: string, now: Date): Promise<Expectation> {
   const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
   const { enabled, since } = settings;
-  const [slot, every] = [findDueSlot(settings, timeZone, now), createSchedule(settingsEvery(settings), timeZone)];
+  const slot = findDueSlot(settings, timeZone, now);
+  const every = createSchedule(settingsEvery(settings), timeZone);
   return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
 }
 

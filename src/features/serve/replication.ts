@@ -31,7 +31,9 @@ interface Watch {
 
 const watchesOf = ({ replication, replicas }: ReplicationPorts): readonly Watch[] => [
   {
-    ...{ look: replication, alarm: 'REPLICATION_UNSAFE', everySeconds: 300 },
+    look: replication,
+    alarm: 'REPLICATION_UNSAFE',
+    everySeconds: 300,
     well: 'its databases replicate as they must',
   },
   // Payments that are under way time out within minutes.

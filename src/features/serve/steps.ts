@@ -1,17 +1,16 @@
-import { formatBytes } from '../shared/format.ts';
 import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import { getPayloadNode, getPayloadNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { hasReachedFileLimit } from '../../core/chain/chain.ts';
-import { Slot, formatSetId } from '../../core/names.ts';
+import { formatSetId, Slot } from '../../core/names.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { assertEnoughSpace, DiskTooFull } from '../../local/free-space.ts';
-import { isHolderDead, createHolderId } from '../../local/holder.ts';
+import { createHolderId, isHolderDead } from '../../local/holder.ts';
 import { isDiskFull, refillReserve, withReserve } from '../../local/reserve.ts';
 import { isInHistory } from '../../vault/chain/newest-history.ts';
 import { copyVault } from '../../vault/copies/copy-vault.ts';
@@ -25,7 +24,8 @@ import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { maxGapHours, ownVolumes, snapshotJanitorOf } from '../backup/own-snapshots.ts';
 import { runBackup, SlotRunning } from '../backup/run-backup.ts';
 import { keepOf } from '../backup/snapshot-budget.ts';
-import { type LoadedConfig, getNode, openSigner } from '../shared/config.ts';
+import { getNode, type LoadedConfig, openSigner } from '../shared/config.ts';
+import { formatBytes } from '../shared/format.ts';
 import { prepareNode } from '../shared/nodes.ts';
 import { listKeyWarnings, readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -172,7 +172,8 @@ async function retain(world: StepsWorld, node: string, signal: AbortSignal): Pro
   const named = getNode(config, node);
   const keep = isSetNode(named) ? keepOf(config, named) : {};
   const first = {
-    ...{ vault: world.vault, location: config.vault },
+    vault: world.vault,
+    location: config.vault,
     rds: await snapshotJanitorOf(config, node),
     volumes: await ownVolumes(world.shell, config, node),
   };
@@ -231,7 +232,13 @@ async function expire(
   const publicKeys = await readConfigPublicKeys(loaded, signer);
   const { timeZone } = loaded.config;
   const plan = await planRetention({
-    ...{ vault, node, keep, timeZone, publicKeys, now: clock.now(), maxGapHours },
+    vault,
+    node,
+    keep,
+    timeZone,
+    publicKeys,
+    now: clock.now(),
+    maxGapHours,
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });
@@ -239,7 +246,10 @@ async function expire(
   const folder = location.folder === undefined ? undefined : loaded.path(location.folder);
   const writing = folder === undefined ? vault : withReserve(vault, folder);
   const ports = {
-    ...{ vault: writing, janitor, signer, clock },
+    vault: writing,
+    janitor,
+    signer,
+    clock,
     ...(rds && { snapshots: rds }),
     ...(volumes && { volumes }),
   };

@@ -31,7 +31,8 @@ export function deployedParts(outputs: unknown, network: string | undefined): De
       if (before === undefined || prefixOf(vault) !== network) continue;
       const named = (part: string) =>
         Object.entries(stack).find(([key]) => key.startsWith(`${before}${part}ForConfig`))?.[1];
-      const [signing, encryption] = [named('Signing'), named('Encryption')];
+      const signing = named('Signing');
+      const encryption = named('Encryption');
       if (signing !== undefined && encryption !== undefined) return { vault, signing, encryption };
     }
   }

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
-import type { RetainedResources, RetainedSecondVault, RetainedSecrets, NodeClients } from '../../aws/retained.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
+import type { NodeClients, RetainedResources, RetainedSecondVault, RetainedSecrets } from '../../aws/retained.ts';
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { getRegionForNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
 import { getSecondStackName, getSecondVaultKeyAlias } from '../../core/deployed-names.ts';
@@ -87,7 +87,10 @@ async function vaultOf({ cwd, flags }: CliContext, config: Config, clients: Node
   const { discoverRetainedResources } = await import('../../aws/retained.ts');
   const place = { region: aws?.region, account: aws?.account, ...vault.s3 };
   const lost = [signing.kms, backups].every((key) => isElsewhere(key, aws?.region));
-  const left = await discoverRetainedResources(clients, place, { network, ...(!lost && { signing: signing.kms, backups }) });
+  const left = await discoverRetainedResources(clients, place, {
+    network,
+    ...(!lost && { signing: signing.kms, backups }),
+  });
   if (left.keys.vault !== (await resolveKeyArn(clients.kms, getSecondVaultKeyAlias(network)))) return left;
   throw new NothingRetained(
     `the bucket ${left.bucket} still belongs to the stack ${getSecondStackName(network)}, and two stacks cannot have it`,
@@ -122,7 +125,11 @@ async function secondOf(config: Config): Promise<{ ours: boolean; second?: Retai
   const { discoverRetainedSecondVault, fetchCallerAccount } = await import('../../aws/retained.ts');
   const ours = account === aws?.account;
   if (!ours && (await fetchCallerAccount(region)) !== account) return { ours: true };
-  const second = await discoverRetainedSecondVault(region, s3, getSecondVaultKeyAlias(network, getRegionForNames(config)));
+  const second = await discoverRetainedSecondVault(
+    region,
+    s3,
+    getSecondVaultKeyAlias(network, getRegionForNames(config)),
+  );
   return { ours, ...(second && { second }) };
 }
 

@@ -8,7 +8,7 @@ import { getPayloadNode, getPayloadNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
 import { decodeText } from '../../core/decode-text.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
 import { createAgeEncryption } from '../../io/age.ts';
@@ -27,16 +27,10 @@ export interface LoadedConfig {
   readonly secrets: SecretSources;
 }
 
-export class UnknownNode extends LedgerholdError {
-  override readonly name = 'UnknownNode';
-  readonly kind = 'usage';
-}
+export const UnknownNode = defineError('UnknownNode', 'usage');
 
 /** The config needs something that this version, or this verb, does not support. */
-export class NotSupportedYet extends LedgerholdError {
-  override readonly name = 'NotSupportedYet';
-  readonly kind = 'usage';
-}
+export const NotSupportedYet = defineError('NotSupportedYet', 'usage');
 
 /** Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadConfig(

@@ -4,7 +4,7 @@ import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { LoadedConfig } from './config.ts';
 import { readConfigPublicKeys, readPublicKey } from './signing-keys.ts';
-import { parseVaultLocation, openVault } from './vaults.ts';
+import { openVault, parseVaultLocation } from './vaults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -71,7 +71,8 @@ export function createVaultContext(
 ): VaultContext {
   let vault: Promise<Vault> | undefined;
   const open = async (): Promise<Vault> => {
-    if (access.vault !== undefined) return openVault(parseVaultLocation(access.vault, base.resolvePath('.')), (path) => path);
+    if (access.vault !== undefined)
+      return openVault(parseVaultLocation(access.vault, base.resolvePath('.')), (path) => path);
     const loaded = findConfig();
     if (loaded === undefined) throw new Error('a context needs a vault or a config');
     return openVault(loaded.config.vault, loaded.path);

@@ -1,13 +1,11 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 import { splitShellWords } from '../../io/postgres/shell-words.ts';
 
 /** The deployment did not answer which database it uses. */
-export class DeploymentSilent extends LedgerholdError {
-  override readonly name = 'DeploymentSilent';
-  readonly kind = 'external';
-}
+export const DeploymentSilent = defineError('DeploymentSilent', 'external');
+export type DeploymentSilent = InstanceType<typeof DeploymentSilent>;
 
 /** Enough for `kubectl exec` over a slow connection. */
 const ANSWER_WITHIN_MS = 30_000;

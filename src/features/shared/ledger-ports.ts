@@ -10,7 +10,11 @@ export const createHttpCalls = (signal: AbortSignal, limits?: HttpSettings): Cal
   signal,
 });
 
-export const createNodePorts = ({ secrets }: Pick<LoadedConfig, 'secrets'>, now: () => Date, signal: AbortSignal): NodePorts => ({
+export const createNodePorts = (
+  { secrets }: Pick<LoadedConfig, 'secrets'>,
+  now: () => Date,
+  signal: AbortSignal,
+): NodePorts => ({
   ...createHttpCalls(signal),
   secret: (secret) => readSecret(secret, secrets),
   now,

@@ -1,18 +1,24 @@
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
-import { type ConfiguredComponent, getComponents, isChainNode, toRunComponent, findFirstConflict } from '../../config/order.ts';
+import {
+  type ConfiguredComponent,
+  findFirstConflict,
+  getComponents,
+  isChainNode,
+  toRunComponent,
+} from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
-import { parseWithSourceMap } from '../../config/source-map.ts';
 import { createProblem } from '../../config/problems.ts';
-import { readSecret, omitSecretVariables } from '../../config/secrets.ts';
+import { omitSecretVariables, readSecret } from '../../config/secrets.ts';
+import { parseWithSourceMap } from '../../config/source-map.ts';
 import { getQuiesceSupport } from '../../config/topology.ts';
 import { Slot } from '../../core/names.ts';
+import { parseUserTime } from '../../core/parse-time.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import { scopeInvariantsToComponents } from '../../core/sets/positions.ts';
 import { Run } from '../../core/sets/run.ts';
-import { type SourceIdentity, type WavePlan, sortIntoWaves } from '../../core/sets/waves.ts';
-import { parseUserTime } from '../../core/parse-time.ts';
-import { parseConnection, encodeUrlPassword, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type SourceIdentity, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
+import { encodeUrlPassword, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { type LoadedConfig, NotSupportedYet } from './config.ts';
@@ -55,7 +61,9 @@ export async function prepareNode(
   const refused = findFirstConflict(components, protocol, getQuiesceSupport(node));
   if (refused !== undefined) {
     const message = `${refused.error.message}. ${refused.error.remedy}`;
-    const problem = createProblem(refused.path, message, parseWithSourceMap(loaded.configFile, loaded.configText), { atKey: true });
+    const problem = createProblem(refused.path, message, parseWithSourceMap(loaded.configFile, loaded.configText), {
+      atKey: true,
+    });
     throw new ConfigInvalid(loaded.configFile, [problem], { cause: refused.error });
   }
   const plan = sortIntoWaves(components, protocol, getQuiesceSupport(node));
@@ -65,7 +73,11 @@ export async function prepareNode(
   return { node, protocol, components, databases, plan: { ...plan, reasons } };
 }
 
-async function resolveDatabases(loaded: LoadedConfig, node: SetNode, names: DatabaseNames): Promise<Map<string, PostgresSource>> {
+async function resolveDatabases(
+  loaded: LoadedConfig,
+  node: SetNode,
+  names: DatabaseNames,
+): Promise<Map<string, PostgresSource>> {
   const databases = new Map<string, PostgresSource>();
   for (const [component, { postgres }] of Object.entries(node.components)) {
     // In RDS: uses snapshots.
@@ -87,7 +99,10 @@ export async function resolvePostgresSource(
     url:
       database === undefined
         ? given
-        : withDatabase(given, name ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config)))),
+        : withDatabase(
+            given,
+            name ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config))),
+          ),
     ...(sslRootCert === undefined ? {} : { sslRootCert: path(sslRootCert) }),
     ...(via === undefined ? {} : { via }),
     ...(tools === undefined ? {} : { tools: path(tools) }),
@@ -110,9 +125,18 @@ function getSourceIdentity(source: PostgresSource): SourceIdentity {
 }
 
 /** The input of the backup workflow. Contains only names. */
-export function buildRun({ config }: LoadedConfig, { node, components }: PreparedNode, slot: Slot, reason: Reason): Run {
+export function buildRun(
+  { config }: LoadedConfig,
+  { node, components }: PreparedNode,
+  slot: Slot,
+  reason: Reason,
+): Run {
   return Run.parse({
-    ...{ network: config.network, node: node.name, protocol: node.protocol, slot, reason },
+    network: config.network,
+    node: node.name,
+    protocol: node.protocol,
+    slot,
+    reason,
     components: components.map(toRunComponent),
     // On one machine a poll waits itself.
     pollSeconds: 0,

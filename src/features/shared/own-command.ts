@@ -1,5 +1,5 @@
-import { DEFAULT_CONFIG, type CliContext } from '../../cli/command.ts';
-import { quoteShellPath, quoteShellArg } from '../../core/shell-quote.ts';
+import { type CliContext, DEFAULT_CONFIG } from '../../cli/command.ts';
+import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
 
 /** Options of this command that the next one needs too. */
 export interface Given {
@@ -17,7 +17,8 @@ export function ownCommand(
   { vault, publicKey = [], identity }: Given = {},
 ): string {
   return [
-    ...['ledgerhold', ...words],
+    'ledgerhold',
+    ...words,
     ...(flags.config === DEFAULT_CONFIG ? [] : ['--config', quoteShellPath(flags.config)]),
     ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
     ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),

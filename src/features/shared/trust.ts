@@ -26,7 +26,10 @@ export async function publicKeysMeant(shell: CliContext, { vault, publicKey }: T
 }
 
 /** Decrypts artifacts with an identity; undefined if none is given. */
-export async function decryptionMeant(shell: CliContext, identity: string | undefined): Promise<ByteFilter | undefined> {
+export async function decryptionMeant(
+  shell: CliContext,
+  identity: string | undefined,
+): Promise<ByteFilter | undefined> {
   if (identity === undefined) return undefined;
   if (identity !== 'kms') return createAgeDecryption(await readText(shell, identity));
   const { createKmsDecryption } = await import('../../aws/sets/kms-decryption.ts');

@@ -1,7 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError } from '../../core/errors.ts';
 
 /** The command line or the config is wrong. */
-export class UsageError extends LedgerholdError {
-  override readonly name = 'UsageError';
-  readonly kind = 'usage';
-}
+export const UsageError = defineError('UsageError', 'usage');
+export type UsageError = InstanceType<typeof UsageError>;

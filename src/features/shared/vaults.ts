@@ -4,7 +4,7 @@ import { ConfigMissing } from '../../config/missing.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
-import { FolderTaken, assertNoForeignFiles } from '../../local/foreign-files.ts';
+import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { assertMounted, recordMountPoint } from '../../local/mounted.ts';
 import { probeDisk } from '../../local/probe-disk.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
@@ -43,7 +43,8 @@ export async function openVault(location: VaultLocation, path: (relative: string
  */
 export async function openWritableVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
   const vault = await openVault(location, path);
-  if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await probeVaultLocation(location, path);
+  if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined)
+    await probeVaultLocation(location, path);
   if (location.folder !== undefined) await recordMountPoint(path('.ledgerhold'), path(location.folder));
   return vault;
 }

@@ -73,7 +73,11 @@ const violation = (code: string, about: string, text: string, remedy: string): D
 });
 
 export const unknown = (code: string, about: string, text: string, remedy: string): DumpFinding => ({
-  ...{ level: 'unknown', code, about, text, remedy },
+  level: 'unknown',
+  code,
+  about,
+  text,
+  remedy,
 });
 
 /** Dumps that are not compared, and the reason. */

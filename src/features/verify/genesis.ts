@@ -86,11 +86,13 @@ export async function withSealCheck(
   node: EthereumNode,
   { signal, warn }: Pick<CliContext, 'signal' | 'warn'>,
 ): Promise<ChainSource> {
-  const consensus = await consensusKnown(loaded, node, source.monitor.streamBlocks(0, 0, signal)).catch((error: unknown) => {
-    if (!(error instanceof LedgerholdError)) throw error;
-    warn(`${node.name}: the validators’ seals are not checked: ${error.message}`);
-    return undefined;
-  });
+  const consensus = await consensusKnown(loaded, node, source.monitor.streamBlocks(0, 0, signal)).catch(
+    (error: unknown) => {
+      if (!(error instanceof LedgerholdError)) throw error;
+      warn(`${node.name}: the validators’ seals are not checked: ${error.message}`);
+      return undefined;
+    },
+  );
   if (consensus === undefined) return source;
   const { createSealCheckFactory } = await import('../../protocols/ethereum/seals/seal-check.ts');
   return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };

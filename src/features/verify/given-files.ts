@@ -4,7 +4,12 @@ import type { CliContext } from '../../cli/command.ts';
 import { readStoredBytes } from '../../io/decompressed-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/files/checksums.ts';
-import { tryReadChecksumFile, type InputFile, concatStreams, readFileParts } from '../../protocols/ethereum/files/parts.ts';
+import {
+  concatStreams,
+  type InputFile,
+  readFileParts,
+  tryReadChecksumFile,
+} from '../../protocols/ethereum/files/parts.ts';
 import { groupSplitFiles } from '../../protocols/ethereum/files/split-files.ts';
 import type { HistoryProblem } from '../../protocols/ethereum/history.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';

@@ -1,13 +1,13 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { formatBytes } from '../shared/format.ts';
 import type { CliContext } from '../../cli/command.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
 import { deserializeError, runInWorkerThreads } from '../../io/worker-pool.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../protocols/ethereum/verify-file-worker.ts';
+import { formatBytes } from '../shared/format.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 
 /** Two threads need less than 200 MB. */
@@ -48,7 +48,9 @@ export async function verifyFilesInThreads(
   const view = await shell.progress([...sizes.keys()]);
   try {
     const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(tasks, {
-      ...{ module: pathToFileURL(MODULE), threads: Math.min(threads, useful), signal: shell.signal },
+      module: pathToFileURL(MODULE),
+      threads: Math.min(threads, useful),
+      signal: shell.signal,
       onStart: ({ file }) => view.begin(file),
       onProgress: ({ file }, bytes) => view.update(file, { bytes, of: sizes.get(file) ?? 0 }),
       onEnd: ({ file }, found) => showResult(view, file, found),

@@ -1,25 +1,25 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { committedText } from '../../cli/render/chain/seals.ts';
 import type { CliContext } from '../../cli/command.ts';
+import { committedText } from '../../cli/render/chain/seals.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { decompressStream } from '../../io/compression/decompress.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
   type VerifiedRange,
-  verifyRangeFile,
   verifyRange,
+  verifyRangeFile,
 } from '../../protocols/ethereum/export-range.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
-import { verifySeals, type SealVerification } from '../../protocols/ethereum/seals/verify-seals.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
+import { type SealVerification, verifySeals } from '../../protocols/ethereum/seals/verify-seals.ts';
 import { openChainFile } from '../../vault/chain/file.ts';
 import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
@@ -94,7 +94,10 @@ interface SealReport extends Pick<ChainFileReport, 'problems' | 'moreProblems'>,
 const keyOf = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
 
 const expectedOf = ({ start, end }: ChainRecord): ExpectedRange => ({
-  ...{ start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash },
+  start: start.number,
+  end: end.number,
+  parentHash: start.parentHash,
+  endHash: end.hash,
 });
 
 /** Who names the vault needs no config, not even a good one. */
@@ -136,7 +139,8 @@ async function consensusOf(
     return { findings: [], ...(consensus && { consensus }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    const [about, text] = [keyOf(record), `the validators’ seals are not checked: ${error.message}`];
+    const about = keyOf(record);
+    const text = `the validators’ seals are not checked: ${error.message}`;
     return {
       findings: [
         error instanceof OtherGenesis
@@ -185,7 +189,8 @@ async function oneByOne(
 ): Promise<Checked[]> {
   const keccak = await createKeccak256();
   const newReader =
-    consensus && (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
+    consensus &&
+    (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
   const checked: Checked[] = [];
   for (const record of records) {
     shell.signal.throwIfAborted();

@@ -1,6 +1,6 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { toFailureJson } from '../../cli/render/failure.ts';
 import { dumpsNouns, dumpsText } from '../../cli/render/sets/dumps.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { readDumpFile } from '../../io/postgres/dumps/dump-file.ts';

@@ -1,6 +1,6 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import type { ExitCode } from '../../cli/exit-codes.ts';
 import { verifyNouns, verifyText } from '../../cli/render/verify.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findSet, listVaultNodes } from '../../vault/manifests.ts';
@@ -28,7 +28,11 @@ export interface VerifyFlags extends CheckpointFlags, VisitFlags {
  * Exit 0 proven, 1 violated, 3 unknown. `STRUCTURE_ONLY`: the bytes were not read. `WITHOUT_CHAIN_FILES`: chain files
  * were not checked.
  */
-export async function verifyVerb(shell: CliContext, given: VerifyFlags, wanted: readonly string[]): Promise<CommandResult> {
+export async function verifyVerb(
+  shell: CliContext,
+  given: VerifyFlags,
+  wanted: readonly string[],
+): Promise<CommandResult> {
   if (given.genesis !== undefined && (given.quick === true || given.chainFiles === false || wanted.length > 0)) {
     const remedy = 'Leave these out: seals are proven from the first block on.';
     throw new UsageError('--genesis cannot be used with --quick, --no-chain-files or named sets', remedy);
@@ -63,7 +67,10 @@ export async function verifyVerb(shell: CliContext, given: VerifyFlags, wanted: 
     chainFiles: flags.chainFiles !== false,
     ...(flags.deep === true && {
       deep: async (proof, manifest) => {
-        const { findings, bytes } = await verifySetContents(proof, manifest, { ...common, ...(decrypt && { decrypt }) });
+        const { findings, bytes } = await verifySetContents(proof, manifest, {
+          ...common,
+          ...(decrypt && { decrypt }),
+        });
         return { findings: [...findings, ...(await lost(manifest.value))], bytes };
       },
     }),
@@ -108,7 +115,8 @@ async function setsMeant(
 const NOTE_EVERY_BYTES = 2 ** 30;
 
 function counter({ note }: CliContext): (count: number, about: string) => void {
-  let [bytes, told] = [0, 0];
+  let bytes = 0;
+  let told = 0;
   return (count, about) => {
     bytes += count;
     if (bytes - told < NOTE_EVERY_BYTES) return;

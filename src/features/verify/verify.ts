@@ -1,13 +1,18 @@
+import type { CliContext, CommandResult } from '../../cli/command.ts';
 import type { ExitCode } from '../../cli/exit-codes.ts';
 import { chainNouns, chainText } from '../../cli/render/chain/chain.ts';
-import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RuleChoice } from '../../protocols/ethereum/blocks/hash-rules.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import { assertNoPartialSplitFile } from '../../protocols/ethereum/files/split-files.ts';
-import { type ChainStatus, findHistoryProblems, sortByFirstBlock, getChainStatus } from '../../protocols/ethereum/history.ts';
+import {
+  type ChainStatus,
+  findHistoryProblems,
+  getChainStatus,
+  sortByFirstBlock,
+} from '../../protocols/ethereum/history.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
-import { verifySeals, type SealVerification } from '../../protocols/ethereum/seals/verify-seals.ts';
+import { type SealVerification, verifySeals } from '../../protocols/ethereum/seals/verify-seals.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type Genesis, readGenesis } from './genesis.ts';

@@ -3,18 +3,26 @@ import { dirname } from 'node:path';
 import type { CliContext } from '../../cli/command.ts';
 import { Instant, type NetworkName } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { compareManifestLogs, mergeSeenRecords, verifyNoFork, verifyNoRollbackOrFork, type Seen, buildSeenRecord, type ManifestLog } from '../../core/seen.ts';
+import {
+  buildSeenRecord,
+  compareManifestLogs,
+  type ManifestLog,
+  mergeSeenRecords,
+  type Seen,
+  verifyNoFork,
+  verifyNoRollbackOrFork,
+} from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
-import { updateSeen, readSeen } from '../../local/seen-file.ts';
+import { readSeen, updateSeen } from '../../local/seen-file.ts';
 import { readOtherHistories } from '../../vault/chain/other-history.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
-import { type Trust, loadTrustedKeys } from '../../vault/trust.ts';
+import { loadTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { type VerifyReport, withFindings } from '../../vault/verify/verify.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { parseVaultLocation, openVault } from '../shared/vaults.ts';
+import { openVault, parseVaultLocation } from '../shared/vaults.ts';
 
 export interface VisitFlags {
   readonly remember?: string;
@@ -49,7 +57,11 @@ interface Other {
 }
 
 /** Reads the files first, because the proof may take hours and a mistake should show at once. */
-export async function beginVisit(shell: CliContext, { remember, compare = [] }: VisitFlags, place: Place): Promise<Visit> {
+export async function beginVisit(
+  shell: CliContext,
+  { remember, compare = [] }: VisitFlags,
+  place: Place,
+): Promise<Visit> {
   if (place.sets.length > 0 && (remember !== undefined || compare.length > 0)) {
     throw new UsageError('--remember and --compare do not work with named sets', 'Leave out the sets.');
   }
@@ -59,7 +71,10 @@ export async function beginVisit(shell: CliContext, { remember, compare = [] }: 
   const end = async (proof: VerifyReport): Promise<Ended> => {
     const findings = [
       ...(seen === undefined ? [] : verifyNoRollbackOrFork(seen, proof.network, proof.trails)),
-      ...others.flatMap((other) => [...other.findings, ...compareManifestLogs(other.where, other.trails, proof.trails)]),
+      ...others.flatMap((other) => [
+        ...other.findings,
+        ...compareManifestLogs(other.where, other.trails, proof.trails),
+      ]),
     ];
     const judged = withFindings(proof, findings);
     const late = file === undefined ? [] : await keep(file, judged, shell);
@@ -80,7 +95,11 @@ async function readMemory(file: string): Promise<Seen | undefined> {
 /**
  * Remembers only a proven state. Another visit may have ended meanwhile: resolves to the differences from its state.
  */
-async function keep(file: string, { status, network, trails }: VerifyReport, { clock }: CliContext): Promise<Finding[]> {
+async function keep(
+  file: string,
+  { status, network, trails }: VerifyReport,
+  { clock }: CliContext,
+): Promise<Finding[]> {
   if (status !== 'proven' || network === undefined) return [];
   const now = buildSeenRecord(network, trails, Instant.parse(clock.now().toISOString()));
   let late: Finding[] = [];

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
 import { CompressionDamaged } from '../file-errors.ts';
 import { type ByteReader, createByteReader } from './byte-reader.ts';
-import { verifyGzipTrailer, readGzipHeader } from './gzip-members.ts';
+import { readGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
 import { createZstdFrameReader } from './zstd-frames.ts';
 
 export type Compression = 'none' | 'gzip' | 'zstd';
@@ -64,7 +64,8 @@ async function* decompressGzip(input: ByteReader): AsyncGenerator<Uint8Array> {
 
 async function* decompressZstd(input: ByteReader): AsyncGenerator<Uint8Array> {
   const frames = createZstdFrameReader(input);
-  while (await frames.seekNextFrame()) yield* runDecompressor(frames.readFrame(), createZstdDecompress({ chunkSize: CHUNK_BYTES }));
+  while (await frames.seekNextFrame())
+    yield* runDecompressor(frames.readFrame(), createZstdDecompress({ chunkSize: CHUNK_BYTES }));
 }
 
 /** Pipes `source` through a decompressor. Codec errors become `CompressionDamaged`; source errors pass unchanged. */

@@ -40,11 +40,15 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
     if (type === 'x' || type === 'L') {
       if (size > MAX_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
       const text = await input.read(size, 'a name');
-      next = { ...next, ...(type === 'L' ? { name: text.toString().replace(/\0$/, '') } : parsePaxAttributes(text, at)) };
+      next = {
+        ...next,
+        ...(type === 'L' ? { name: text.toString().replace(/\0$/, '') } : parsePaxAttributes(text, at)),
+      };
     } else {
       assertSafeEntry(name, type, size);
       next = {};
-      const [bytes, end] = [input.readChunks(size, `the file ${name}`), input.getOffset() + size];
+      const bytes = input.readChunks(size, `the file ${name}`);
+      const end = input.getOffset() + size;
       if (type === '0') yield { name, bytes };
       // The consumer may have stopped early: wait for any read in flight, then skip the rest of the file.
       await bytes.return(undefined);

@@ -26,14 +26,17 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
 
   async function seekNextFrame(): Promise<boolean> {
     if (expectedEnd !== undefined && expectedEnd !== input.getOffset()) {
-      throw new CompressionDamaged(`byte ${input.getOffset()}: a zstd frame does not have the length given in its prefix`);
+      throw new CompressionDamaged(
+        `byte ${input.getOffset()}: a zstd frame does not have the length given in its prefix`,
+      );
     }
     expectedEnd = undefined;
     if (!(await input.hasMore())) return false;
     if (wasEmpty) throw new CompressionDamaged(`byte ${input.getOffset()}: the preceding zstd frame is empty`);
     if (isSkippable((await input.peek(4, 'a frame')).readUInt32LE())) {
       expectedEnd = await readLengthPrefix(input);
-      if (!(await input.hasMore())) throw createHiddenBytesError(input, 'nothing follows a zstd frame that programs skip');
+      if (!(await input.hasMore()))
+        throw createHiddenBytesError(input, 'nothing follows a zstd frame that programs skip');
     }
     if ((await input.peek(4, 'a frame')).readUInt32LE() === MAGIC) return true;
     throw new CompressionDamaged(`byte ${input.getOffset()}: no zstd frame starts here`);
@@ -47,7 +50,8 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
       const block = (await input.peek(3, 'a block')).readUIntLE(0, 3);
       wasEmpty ||= block === EMPTY_LAST && input.getOffset() === start + length;
       if (wasEmpty && start > 0) throw new CompressionDamaged(`byte ${start}: an empty zstd frame`);
-      const [type, size] = [(block >> 1) & 3, block >> 3];
+      const type = (block >> 1) & 3;
+      const size = block >> 3;
       last = (block & 1) === 1;
       if (type === 3) throw new CompressionDamaged(`byte ${input.getOffset()}: a zstd block of an unknown type`);
       yield* input.readChunks(3 + (type === 1 ? 1 : size), 'a block');

@@ -1,4 +1,4 @@
-import { truncateUtf8, MAX_NAME_BYTES } from '../../core/restore/state.ts';
+import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
 import { BadPostgresSource } from './errors.ts';
 import { splitShellWords } from './shell-words.ts';
 
@@ -64,7 +64,9 @@ function parseUrl(text: string): URL {
   if (!/^postgres(?:ql)?:\/\//.test(text)) throw createUrlError('it does not begin with postgres://');
   const url = URL.parse(encodeUrlPassword(text).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
   if (url === null)
-    throw createUrlError('it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25');
+    throw createUrlError(
+      'it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25',
+    );
   for (const name of url.searchParams.keys()) {
     // Do not ignore unknown parameters: a client certificate would seem to be used, but would not.
     if (!URL_PARAMETERS.includes(name))
@@ -74,7 +76,8 @@ function parseUrl(text: string): URL {
 }
 
 /** User and password, and after the last @ the server: host, optional port, database, optional parameters. */
-const USERINFO_AND_SERVER = /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
+const USERINFO_AND_SERVER =
+  /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
 /** A percent escape, valid or not. */
 const ENCODED = /%[\da-z]{2}/i;
 
@@ -85,7 +88,9 @@ export function encodeUrlPassword(text: string): string {
   // If the URL has a user before the first / or ?, that character is a delimiter, not part of the password.
   if (odd === undefined || (odd !== '%' && URL.parse(text)?.username)) return text;
   if (ENCODED.test(userinfo)) {
-    throw createUrlError(`its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`);
+    throw createUrlError(
+      `its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`,
+    );
   }
   const [user = '', ...password] = userinfo.split(':');
   return `${scheme}${encodeURIComponent(user)}:${encodeURIComponent(password.join(':'))}@${server}`;

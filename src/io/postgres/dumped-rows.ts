@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { FactRow } from '../../core/sets/facts.ts';
 import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
-import { parseConnection, type PostgresSource } from './connection.ts';
+import { type PostgresSource, parseConnection } from './connection.ts';
 import { assertNotConverted } from './dumps/converted.ts';
 import { decodeByteString, unescapeCopy } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
@@ -41,7 +41,8 @@ export async function* readDumpRows(
   const chunks = typeof dump === 'string' ? (await openDecompressed(dump)).bytes(() => undefined) : dump;
   const { head, bytes } = await peekHead(chunks);
   const text = head.toString('latin1');
-  if (text.startsWith('PGDMP')) return yield* readArchiveRows(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
+  if (text.startsWith('PGDMP'))
+    return yield* readArchiveRows(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
   if (text.startsWith('ustar', 257))
     return yield* readArchiveRows(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
   if (text.startsWith('\xfd7zXZ'))
@@ -156,7 +157,10 @@ async function pipeArchiveToStdin({ stdin }: Program, archive: AsyncIterable<Uin
 }
 
 /** Yields the tables' rows from the COPY blocks of a plain SQL dump. */
-async function* parseCopyRows(sql: AsyncIterable<Uint8Array>, tables: readonly string[]): AsyncGenerator<DumpedRow, void> {
+async function* parseCopyRows(
+  sql: AsyncIterable<Uint8Array>,
+  tables: readonly string[],
+): AsyncGenerator<DumpedRow, void> {
   let database = '';
   let copied: { readonly table: string; readonly columns: readonly string[] } | undefined;
   for await (const line of splitLines(sql)) {

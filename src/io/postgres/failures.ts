@@ -152,7 +152,11 @@ export function classifyFailure(
 }
 
 /** Creates the error for a PostgreSQL program that failed or was killed. */
-export function createToolError(tool: string, { status, signal, stderr, program = tool }: ProgramEnd, connection: Connection) {
+export function createToolError(
+  tool: string,
+  { status, signal, stderr, program = tool }: ProgramEnd,
+  connection: Connection,
+) {
   const how = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
   return classifyFailure(stderr === '' ? `${program} ${how}` : `${program} ${how}: ${stderr}`, connection);
 }

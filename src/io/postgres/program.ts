@@ -65,7 +65,10 @@ export async function startLargeProgram(command: Command): Promise<LargeProgram>
   }
 }
 
-function spawnChild({ argv: [program = '', ...args], environment, file }: Command, stdout: 'pipe' | number): ChildProcess {
+function spawnChild(
+  { argv: [program = '', ...args], environment, file }: Command,
+  stdout: 'pipe' | number,
+): ChildProcess {
   const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
   // A separate process group, so that the children of a wrapper end too.
   const child = spawn(program, args, { env: environment, detached: true, stdio });

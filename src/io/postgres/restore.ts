@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import type { LeftOut } from '../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { type Connection, parseConnection, type PostgresSource } from './connection.ts';
+import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
 import { type OpenedArchive, openArchive } from './dumps/archive-part.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';
 import { PLAIN_DUMP } from './dumps/pglite-dump.ts';
@@ -11,9 +11,9 @@ import { quoteIdentifier } from './quote.ts';
 import { DatabaseFiller } from './restores/fill.ts';
 import { type DumpedDatabase, parseDumpedDatabase } from './servers/database-options.ts';
 import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
-import { createFactsQuerier, beginSnapshot } from './sessions/query-facts.ts';
+import { beginSnapshot, createFactsQuerier } from './sessions/query-facts.ts';
+import { openSession, queryValue } from './sessions/session.ts';
 import { createStatementRunner } from './sessions/statement-runner.ts';
-import { queryValue, openSession } from './sessions/session.ts';
 import { startRestore, stripTransactionTimeout } from './start-restore.ts';
 import { parseMajorVersion } from './tool-folder.ts';
 import { PSQL_WRITES, type RunningTool, startTool, type Tool, type ToolEnd, type ToolOptions } from './tools.ts';
@@ -52,7 +52,10 @@ export async function openDump(
   return { database: parseDumpedDatabase(archive.head), archive, bytes, close: archive.close };
 }
 
-async function* countBytes(dump: AsyncIterable<Uint8Array>, { onBytes }: OpenOptions): AsyncGenerator<Uint8Array, void> {
+async function* countBytes(
+  dump: AsyncIterable<Uint8Array>,
+  { onBytes }: OpenOptions,
+): AsyncGenerator<Uint8Array, void> {
   let bytes = 0;
   for await (const chunk of dump) {
     bytes += chunk.length;
@@ -207,7 +210,11 @@ function createRestoreError(tool: Tool, end: ToolEnd, connection: Connection) {
 }
 
 /** Whether a database on the source's server has no tables, views, sequences and indexes. */
-export async function isDatabaseEmpty(source: PostgresSource, database: string, options: ToolOptions): Promise<boolean> {
+export async function isDatabaseEmpty(
+  source: PostgresSource,
+  database: string,
+  options: ToolOptions,
+): Promise<boolean> {
   const session = await openSession({ ...parseConnection(source), database }, options);
   try {
     const found = await session.queryRows(

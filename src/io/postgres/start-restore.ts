@@ -1,9 +1,15 @@
 import { join } from 'node:path';
 import type { Connection } from './connection.ts';
-import { serverVersion, queryVersionViaCommand } from './dumps/tool.ts';
+import { queryVersionViaCommand, serverVersion } from './dumps/tool.ts';
 import type { LargeProgram, Program, ProgramEnd } from './program.ts';
 import { startLargeProgram } from './program.ts';
-import { formatInstallRemedy, parseMajorVersion, NoPostgresTools, type ToolFolder, listToolFolders } from './tool-folder.ts';
+import {
+  formatInstallRemedy,
+  listToolFolders,
+  NoPostgresTools,
+  parseMajorVersion,
+  type ToolFolder,
+} from './tool-folder.ts';
 import { getToolEnvironment, PSQL_WRITES, startTool, type ToolOptions } from './tools.ts';
 
 /** The version of a custom dump's archive: 1.`minor`. It decides which programs can read it. */
@@ -35,7 +41,8 @@ export async function startRestore(
   const server = parseMajorVersion(await serverVersion(connection, options));
   if (connection.via.length > 0) {
     const remoteMajor = parseMajorVersion(await queryVersionViaCommand('pg_restore', connection, options));
-    if (canReadArchive(remoteMajor, archive) && isCompatibleWithServer(remoteMajor, server)) return startTool('pg_restore', connection, args, options);
+    if (canReadArchive(remoteMajor, archive) && isCompatibleWithServer(remoteMajor, server))
+      return startTool('pg_restore', connection, args, options);
   }
   const found = await listToolFolders(['pg_restore', 'psql'], connection.tools, options.environment);
   const { major, folder } = selectRestoreTools(found, archive, server);
@@ -61,8 +68,13 @@ export function selectRestoreTools(found: readonly ToolFolder[], archive: Archiv
 }
 
 const PSQL_ARGS = [
-  ...['--no-psqlrc', '--quiet', '--echo-errors', '--set=ON_ERROR_STOP=1', '--output=/dev/null'],
-  ...[PSQL_WRITES, '--file=-'],
+  '--no-psqlrc',
+  '--quiet',
+  '--echo-errors',
+  '--set=ON_ERROR_STOP=1',
+  '--output=/dev/null',
+  PSQL_WRITES,
+  '--file=-',
 ];
 
 /** Lets `pg_restore` write SQL and `psql` run it. */

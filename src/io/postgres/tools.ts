@@ -1,7 +1,7 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Connection, buildConnectionString } from './connection.ts';
+import { buildConnectionString, type Connection } from './connection.ts';
 import {
   type Command,
   INHERITED_FILE,
@@ -85,7 +85,9 @@ export async function startVersionCommand(tool: Tool, connection: Connection, op
 }
 
 async function resolveToolArgv(tool: Tool, { via, tools }: Connection, options: ToolOptions): Promise<string[]> {
-  return via.length > 0 ? [...via, tool] : [join((await requireToolFolder([tool], tools, options.environment)).folder, tool)];
+  return via.length > 0
+    ? [...via, tool]
+    : [join((await requireToolFolder([tool], tools, options.environment)).folder, tool)];
 }
 
 /** Returns the environment without `PG*` variables, so that only the source decides where a program connects. */

@@ -46,7 +46,10 @@ export function startProgramGroup(argv: readonly string[], cwd: string, env: Nod
   const stopAll = async () => {
     child.stdin.destroy();
     const abort = new AbortController();
-    await Promise.race([end.promise, sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined)]);
+    await Promise.race([
+      end.promise,
+      sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined),
+    ]);
     abort.abort();
     if (child.pid !== undefined) killGroup(child.pid);
     await end.promise;

@@ -25,7 +25,8 @@ export function createVolumeJanitor(
   return {
     list: async (node) => {
       const found: ManagedVolumeSnapshot[] = [];
-      for (const cluster of clusters) found.push(...(await listOwnSnapshots(cluster, getKubectl(cluster), network, node)));
+      for (const cluster of clusters)
+        found.push(...(await listOwnSnapshots(cluster, getKubectl(cluster), network, node)));
       return found;
     },
     remove: async ({ id, context }) => {
@@ -40,7 +41,8 @@ async function listOwnSnapshots({ namespace, context }: Cluster, kubectl: Kubect
   const { items } = await kubectl.runJson(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], SnapshotList);
   return items.flatMap(({ metadata, status }): ManagedVolumeSnapshot[] => {
     const { name, annotations = {}, deletionTimestamp } = metadata;
-    const [slot, fence] = [annotations[ATTEMPT.slot], Number(annotations[ATTEMPT.fence])];
+    const slot = annotations[ATTEMPT.slot];
+    const fence = Number(annotations[ATTEMPT.fence]);
     const isOurs = annotations[ATTEMPT.network] === network && slot !== undefined && Number.isInteger(fence);
     if (!isOurs || deletionTimestamp !== undefined) return [];
     const isReady = status?.readyToUse === true;

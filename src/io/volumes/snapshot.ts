@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import {
-  type PendingSnapshot,
   CLAIM_FACT,
+  type PendingSnapshot,
   VOLUME_FACT,
   type VolumeAttempt,
   type VolumeFile,
@@ -103,9 +103,12 @@ export async function beginVolumeSnapshot(
 ): Promise<ClusterSnapshot> {
   const volume = await fetchVolumeClaim(claim, kubectl);
   const { metadata } = await kubectl.runJson(['create', '--filename=-'], Created, {
-    ...{ apiVersion: `${API}/v1`, kind: 'VolumeSnapshot' },
+    apiVersion: `${API}/v1`,
+    kind: 'VolumeSnapshot',
     metadata: {
-      ...{ generateName: `ledgerhold-${attempt.node}-`, namespace, labels: { [NODE_LABEL]: attempt.node } },
+      generateName: `ledgerhold-${attempt.node}-`,
+      namespace,
+      labels: { [NODE_LABEL]: attempt.node },
       annotations: {
         [ATTEMPT.network]: attempt.network,
         [ATTEMPT.slot]: attempt.slot,
@@ -116,10 +119,16 @@ export async function beginVolumeSnapshot(
   });
   const { name } = metadata;
   return {
-    ...{ id: `${namespace}/${name}`, content: VOLUME_CLAIM },
+    id: `${namespace}/${name}`,
+    content: VOLUME_CLAIM,
     remove: () => kubectl.remove('volumesnapshot', name),
     waitUntilTaken: async (seconds) => {
-      await pollSnapshotStatus(({ creationTime }) => creationTime, { name, seconds, TooLate: VolumeNotCut }, kubectl, signal);
+      await pollSnapshotStatus(
+        ({ creationTime }) => creationTime,
+        { name, seconds, TooLate: VolumeNotCut },
+        kubectl,
+        signal,
+      );
     },
     waitUntilReady: async (reading) => {
       const getBoundContentName = (status: Status) =>
@@ -127,7 +136,11 @@ export async function beginVolumeSnapshot(
       const late = { name, seconds: readyWithin, TooLate: VolumeNotReady };
       const bound = await pollSnapshotStatus(getBoundContentName, late, kubectl, signal);
       const content = await kubectl.runJson(['get', 'volumesnapshotcontent', bound], Content);
-      return buildVolumeFile(buildRestoringClaim({ claim, namespace, name }, volume, content), content.spec.deletionPolicy, reading);
+      return buildVolumeFile(
+        buildRestoringClaim({ claim, namespace, name }, volume, content),
+        content.spec.deletionPolicy,
+        reading,
+      );
     },
   };
 }
@@ -166,9 +179,11 @@ function buildRestoringClaim(
   content: z.infer<typeof Content>,
 ): RestoringClaim {
   return {
-    ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
     metadata: {
-      ...{ name: claim, namespace },
+      name: claim,
+      namespace,
       annotations: {
         'ledgerhold/format': 'volume-snapshot-1',
         'ledgerhold/snapshot-handle': content.status.snapshotHandle,
@@ -184,7 +199,11 @@ function buildRestoringClaim(
 }
 
 /** `deletionPolicy` (`Delete` or `Retain`) says whether deleting the Kubernetes object deletes the stored snapshot. */
-function buildVolumeFile({ metadata, spec, ...claim }: RestoringClaim, deletionPolicy: string, reading?: object): VolumeFile {
+function buildVolumeFile(
+  { metadata, spec, ...claim }: RestoringClaim,
+  deletionPolicy: string,
+  reading?: object,
+): VolumeFile {
   const annotations = { ...metadata.annotations, ...(reading && { 'ledgerhold/reading': JSON.stringify(reading) }) };
   const file = { ...claim, metadata: { ...metadata, annotations }, spec };
   return {

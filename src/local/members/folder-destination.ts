@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import {
+  createTamperedFault,
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-  createTamperedFault,
 } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
@@ -15,13 +15,13 @@ import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey } from '../../vault/keys.ts';
 import { machineTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
-import { hasDiskFullCode, translateDiskErrors, ignoreErrorCodes } from '../disk-errors.ts';
+import { hasDiskFullCode, ignoreErrorCodes, translateDiskErrors } from '../disk-errors.ts';
 import { createHashingWriter } from '../folder-fill.ts';
-import { type FolderTree, createFolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
+import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
 import { createTreeVault } from '../folder-vault.ts';
-import { type ContentWriter, storeOnce, probeWriteAccess } from '../folder-write.ts';
-import { resolveRealPath } from '../real-path.ts';
+import { type ContentWriter, probeWriteAccess, storeOnce } from '../folder-write.ts';
 import { probeDisk } from '../probe-disk.ts';
+import { resolveRealPath } from '../real-path.ts';
 import type { SealedFiles } from './sealed-files.ts';
 
 /** This file shows that a folder is the one that was checked, not an empty mount point. */
@@ -46,7 +46,10 @@ export function createFolderDestination(
   options: FolderOptions = {},
 ): Destination {
   const { wasSound = false, timer = machineTimer, files } = options;
-  return withIdleTimeout(createUntimedDestination(path, { network, member, wasSound }, files), { timer, stuck: getStuckCalls(path) });
+  return withIdleTimeout(createUntimedDestination(path, { network, member, wasSound }, files), {
+    timer,
+    stuck: getStuckCalls(path),
+  });
 }
 
 interface Share {
@@ -61,7 +64,8 @@ function createUntimedDestination(path: string, share: Share, files: SealedFiles
   const tree = createFolderTree(`${path}/${below}`, () => assertSameFolder(path, below, known !== undefined));
   const vault = createTreeVault(tree);
   const assertCanaryExists = async (): Promise<void> => {
-    if ((await translateMemberErrors(vault.get(CANARY))) === undefined) throw new MemberRefused(createMissingCanaryFault(path));
+    if ((await translateMemberErrors(vault.get(CANARY))) === undefined)
+      throw new MemberRefused(createMissingCanaryFault(path));
   };
   // Concurrent writes share one check, so that a hanging mount blocks only one thread.
   const assertCanaryOnce = (): Promise<void> => {
@@ -79,7 +83,9 @@ function createUntimedDestination(path: string, share: Share, files: SealedFiles
     },
     read: async (key) => {
       await assertCanaryOnce();
-      return (await translateMemberErrors(vault.stat(key))) === undefined ? undefined : translateMemberStreamErrors(vault.read(key));
+      return (await translateMemberErrors(vault.stat(key))) === undefined
+        ? undefined
+        : translateMemberStreamErrors(vault.read(key));
     },
     mayRead: async () => true,
     check: () => check(path, tree, share),
@@ -89,9 +95,11 @@ function createUntimedDestination(path: string, share: Share, files: SealedFiles
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
 async function assertSameFolder(path: string, below: string, wasThere: boolean): Promise<void> {
   const root = resolve(path, below);
-  const [real, leads] = [await translateDiskErrors(path, resolveRealPath(path)), await translateDiskErrors(path, resolveRealPath(root))];
+  const real = await translateDiskErrors(path, resolveRealPath(path));
+  const leads = await translateDiskErrors(path, resolveRealPath(root));
   if (leads !== resolve(real, below)) throw new MemberRefused(createSymlinkFault(path));
-  if (wasThere && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined) throw new MemberRefused(createMissingCanaryFault(path));
+  if (wasThere && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined)
+    throw new MemberRefused(createMissingCanaryFault(path));
 }
 
 async function check(path: string, tree: FolderTree, { network, member, wasSound }: Share): Promise<MemberFault[]> {
@@ -155,7 +163,11 @@ async function put(
   };
   try {
     signal.throwIfAborted();
-    const written = await storeOnce(tree, item.key, files?.canCopy(item) === true ? copyFromVault : createHashingWriter(tree, readSource(), signal));
+    const written = await storeOnce(
+      tree,
+      item.key,
+      files?.canCopy(item) === true ? copyFromVault : createHashingWriter(tree, readSource(), signal),
+    );
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {
     if (error === sourceError || signal.aborted) throw error;

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { copyFile, lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Deliverable, createChangedObjectError } from '../../core/members/delivery.ts';
+import { createChangedObjectError, type Deliverable } from '../../core/members/delivery.ts';
 import { withBlock } from '../block-buffers.ts';
 import { translateDiskErrors } from '../disk-errors.ts';
 import { openObject } from '../folder-read.ts';
-import { type FolderTree, createFolderTree } from '../folder-tree.ts';
+import { createFolderTree, type FolderTree } from '../folder-tree.ts';
 
 /** Larger files are streamed: on a slow disk a single copy call would take so long that it seems to hang. */
 const MAX_COPY_BYTES = 256 * 1024 * 1024;
@@ -46,7 +46,8 @@ export class SealedFiles {
     const verifiedState = await this.verify(item);
     const source = join(this.#tree.root, item.key);
     await copyFile(source, target);
-    if (formatFileState(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState) throw createChangedObjectError(item);
+    if (formatFileState(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState)
+      throw createChangedObjectError(item);
   }
 
   async #hash({ key, sha256 }: Deliverable): Promise<string> {

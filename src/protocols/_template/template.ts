@@ -1,7 +1,7 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, requireSingleRow, WrongDatabase, requireInteger } from '../tables.ts';
+import { requireInteger, requireSingleRow, tryReadPositions, WrongDatabase } from '../tables.ts';
 import { KEYS_CONTENT, parseKeysReading } from './keys.ts';
 import { templateOrdering } from './ordering.ts';
 
@@ -30,7 +30,12 @@ export const template: Protocol = {
     // Throw `PositionUnclear` if the position cannot be determined, which gives `unknown`. Throw `WrongDatabase` if
     // this is certainly the wrong database.
     read: (role, facts) =>
-      tryReadPositions(() => ({ status: 'known', role, identity: null, counters: [COUNTERS[role]?.(facts) ?? throwWrongDatabase(role)] })),
+      tryReadPositions(() => ({
+        status: 'known',
+        role,
+        identity: null,
+        counters: [COUNTERS[role]?.(facts) ?? throwWrongDatabase(role)],
+      })),
   },
   // Reads artifacts that are not dumps, when a set is verified or a restore is tested.
   contents: { [KEYS_CONTENT]: parseKeysReading },
@@ -51,7 +56,9 @@ const COUNTERS: Readonly<Record<string, (facts: Facts) => Counter>> = {
 
 function createCounterReader(name: string, table: string, column: string): (facts: Facts) => Counter {
   return (facts) => ({
-    ...{ name, unit: 'block', source: `${table}.${column}` },
+    name,
+    unit: 'block',
+    source: `${table}.${column}`,
     value: requireInteger(requireSingleRow(facts, table), table, column),
   });
 }

@@ -1,6 +1,6 @@
 import type { Protocol } from '../protocol.ts';
 import { tryReadPositions, WrongDatabase } from '../tables.ts';
-import { USERS_CONTENT, parseUsersReading } from './document.ts';
+import { parseUsersReading, USERS_CONTENT } from './document.ts';
 import { cantonUsersOrdering } from './ordering.ts';
 
 /** A participant's users. They are cheap to fetch, so they are captured far more often than its databases. */

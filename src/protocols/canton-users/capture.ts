@@ -2,9 +2,9 @@ import pLimit from 'p-limit';
 import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
+import { type Party, parseUsersDocument, toUsersReading, USERS_CONTENT, type UsersDocument } from './document.ts';
+import { type ApiNode, CALL_CONCURRENCY, createLedgerApi, type LedgerApi } from './ledger-api.ts';
 import { IdentityProviders, Packages, ParticipantId, Parties, Rights, Synchronizers, Users } from './responses.ts';
-import { type Party, toUsersReading, parseUsersDocument, USERS_CONTENT, type UsersDocument } from './document.ts';
-import { type ApiNode, CALL_CONCURRENCY, type LedgerApi, createLedgerApi } from './ledger-api.ts';
 
 /** Fetches a participant's users, rights and parties, and stores them as one JSON document. */
 export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Captured> {
@@ -15,8 +15,12 @@ export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Ca
   parseUsersDocument(bytes);
   const artifact = await ports.store(bytes, { name: '.json', content: USERS_CONTENT });
   return {
-    ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact] },
-    ...{ reading: toUsersReading(document), versions: {}, notes: buildReceiptNotes(document) },
+    startedAt,
+    endedAt: toInstant(ports.now()),
+    artifacts: [artifact],
+    reading: toUsersReading(document),
+    versions: {},
+    notes: buildReceiptNotes(document),
   };
 }
 

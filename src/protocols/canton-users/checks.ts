@@ -1,6 +1,6 @@
 import type { NodeCheck } from '../ledger.ts';
-import { IdentityProviders, ParticipantId, Users } from './responses.ts';
 import { createLedgerApi } from './ledger-api.ts';
+import { IdentityProviders, ParticipantId, Users } from './responses.ts';
 import type { CantonUsersNode } from './schema.ts';
 
 /** Checks that the participant responds, that the login may list users, and that no users are hidden from it. */

@@ -17,7 +17,11 @@ export interface Missing {
 export function findMissingResources(actual: UsersDocument, wanted: UsersDocument): Missing {
   const known = new Map(actual.users.map((each) => [each.user.id, each]));
   return {
-    identityProviders: subtractByKey(wanted.identityProviders, actual.identityProviders, (each) => each.identityProviderId),
+    identityProviders: subtractByKey(
+      wanted.identityProviders,
+      actual.identityProviders,
+      (each) => each.identityProviderId,
+    ),
     parties: subtractByKey(wanted.parties, actual.parties, ({ party }) => party),
     users: wanted.users.filter(({ user }) => !known.has(user.id)),
     rights: wanted.users.flatMap(({ user, rights }) => {
@@ -40,7 +44,11 @@ export function listDifferences(actual: UsersDocument, captured: UsersDocument):
   const providers = new Map(captured.identityProviders.map((each) => [each.identityProviderId, each]));
   return [
     ...actual.identityProviders.flatMap((each) =>
-      describeChangedFields(`identity provider ${each.identityProviderId}`, each, providers.get(each.identityProviderId)),
+      describeChangedFields(
+        `identity provider ${each.identityProviderId}`,
+        each,
+        providers.get(each.identityProviderId),
+      ),
     ),
     ...actual.users.flatMap(({ user, rights }) => {
       const before = users.get(user.id);
@@ -94,7 +102,9 @@ export function formatRight({ kind }: Right): string {
 function describeChangedFields(name: string, now: object, before: object | undefined): string[] {
   if (before === undefined) return [`${name} is there, and was not at the capture`];
   const fields = new Set([...Object.keys(now), ...Object.keys(before)]);
-  const differ = [...fields].filter((field) => toCanonicalText(getField(now, field)) !== toCanonicalText(getField(before, field)));
+  const differ = [...fields].filter(
+    (field) => toCanonicalText(getField(now, field)) !== toCanonicalText(getField(before, field)),
+  );
   return differ.map((field) => {
     return `${name} has ${field} ${formatValue(getField(now, field))}, and had ${formatValue(getField(before, field))} at the capture`;
   });
@@ -107,7 +117,11 @@ const formatValue = (value: unknown): string =>
 
 const toCanonicalText = (value: unknown): string => (value === undefined ? '' : (serializeCanonicalJson(value) ?? ''));
 
-function subtractByKey<Item>(items: readonly Item[], excluded: readonly Item[], getKey: (item: Item) => string): Item[] {
+function subtractByKey<Item>(
+  items: readonly Item[],
+  excluded: readonly Item[],
+  getKey: (item: Item) => string,
+): Item[] {
   const known = new Set(excluded.map(getKey));
   return items.filter((item) => !known.has(getKey(item)));
 }

@@ -51,7 +51,9 @@ export function parseUsersDocument(bytes: Uint8Array): UsersDocument {
 }
 
 export const toUsersReading = ({ participant }: Pick<UsersDocument, 'participant'>): Reading => ({
-  ...{ status: 'known', role: 'users', identity: participant },
+  status: 'known',
+  role: 'users',
+  identity: participant,
   counters: [],
 });
 

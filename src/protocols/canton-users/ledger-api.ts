@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { toPrintableLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
-import { type TokenProvider, createTokenProvider } from '../../io/oauth.ts';
+import { createTokenProvider, type TokenProvider } from '../../io/oauth.ts';
 import type { NodePorts } from '../fetched.ts';
 import { toAuth } from '../login.ts';
-import { type RetryTiming, withRetry, systemRetryTiming } from '../retry.ts';
+import { type RetryTiming, systemRetryTiming, withRetry } from '../retry.ts';
 import { LedgerApiFailed, LedgerApiRefused, NotLedgerApi } from './errors.ts';
 import type { CantonUsersNode } from './schema.ts';
 
@@ -44,8 +44,10 @@ export function createLedgerApi(
   const base = url.replace(/\/+$/, '');
   const origins = auth === undefined || 'unsafe' in auth ? [url] : [url, auth.tokenUrl];
   const call = http(origins, {
-    ...{ keepAlive: true, connections: CALL_CONCURRENCY },
-    ...{ totalMs: RESPONSE_TIMEOUT_MS, maxBytes: MAX_BYTES },
+    keepAlive: true,
+    connections: CALL_CONCURRENCY,
+    totalMs: RESPONSE_TIMEOUT_MS,
+    maxBytes: MAX_BYTES,
   });
   const bearer = auth && withTokenCache(createTokenProvider(toAuth(auth, secret), url, call, now), now);
 
@@ -103,7 +105,8 @@ export function createLedgerApi(
         if (status !== 200) throw toApiError(path, status, json);
         yield parseResponse(path, schema, json);
         const next = parseResponse(path, Page, json).nextPageToken;
-        if (next === token && next !== '') throw new NotLedgerApi(formatEndpoint(path), 'a page names itself as the next one');
+        if (next === token && next !== '')
+          throw new NotLedgerApi(formatEndpoint(path), 'a page names itself as the next one');
         token = next;
       } while (token !== '');
     },

@@ -3,7 +3,7 @@ import type { SetLedger } from '../ledger.ts';
 import { cantonUsers } from './canton-users.ts';
 import { captureUsers } from './capture.ts';
 import { usersCheck } from './checks.ts';
-import { cantonUsersOnAws, getUsersCaptureSource, explainUsersNotOnAws } from './on-aws.ts';
+import { cantonUsersOnAws, explainUsersNotOnAws, getUsersCaptureSource } from './on-aws.ts';
 import { CantonUsersNode } from './schema.ts';
 
 export const cantonUsersLedger: SetLedger<CantonUsersNode> = {

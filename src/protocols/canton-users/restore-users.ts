@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { fetchUsersDocument } from './capture.ts';
-import { listDifferences, formatManualLines, formatMissing, type Missing, findMissingResources } from './compare.ts';
+import { findMissingResources, formatManualLines, formatMissing, listDifferences, type Missing } from './compare.ts';
 import type { Party, UsersDocument } from './document.ts';
 import { LedgerApiFailed, OtherParticipant } from './errors.ts';
 import type { LedgerApi } from './ledger-api.ts';
@@ -42,7 +42,8 @@ export async function restoreMissingUsers(
     throw new OtherParticipant(running.participant, captured.participant);
   }
   const absent = findMissingResources(running, captured);
-  const findBlocker = absent.parties.length === 0 ? () => undefined : await createPartyBlockerCheck(api, running, captured, caughtUp);
+  const findBlocker =
+    absent.parties.length === 0 ? () => undefined : await createPartyBlockerCheck(api, running, captured, caughtUp);
   const byHand = [...absent.parties.flatMap((party) => findBlocker(party) ?? []), ...formatManualLines(absent)];
   const missing = { ...absent, parties: absent.parties.filter((party) => findBlocker(party) === undefined) };
   const { created, failed } = dryRun ? NOTHING : await createMissingResources(api, missing, running);
@@ -85,7 +86,11 @@ interface Created {
 }
 
 /** Users come last, because their rights name parties and identity providers. */
-async function createMissingResources(api: LedgerApi, missing: Missing, { synchronizers }: UsersDocument): Promise<Created> {
+async function createMissingResources(
+  api: LedgerApi,
+  missing: Missing,
+  { synchronizers }: UsersDocument,
+): Promise<Created> {
   const limit = pLimit(CREATE_CONCURRENCY);
   const done: Created = { created: [], failed: [] };
   const each = async <Item>(items: readonly Item[], lineOf: (item: Item) => string, act: (item: Item) => unknown) => {
@@ -111,7 +116,10 @@ async function createMissingResources(api: LedgerApi, missing: Missing, { synchr
   const synchronizerId = synchronizers[0]?.synchronizerId ?? '';
   await each(missing.parties, formatMissing.party, ({ party, identityProviderId = '', localMetadata }) =>
     api.create('/v2/parties', {
-      ...{ partyIdHint: party.slice(0, party.lastIndexOf('::')), identityProviderId, synchronizerId, userId: '' },
+      partyIdHint: party.slice(0, party.lastIndexOf('::')),
+      identityProviderId,
+      synchronizerId,
+      userId: '',
       localMetadata: buildMetadata(localMetadata),
     }),
   );
@@ -127,4 +135,8 @@ async function createMissingResources(api: LedgerApi, missing: Missing, { synchr
 /** Defaults for a new user, because Canton 3.4 requires every field. */
 const EMPTY_USER = { primaryParty: '', isDeactivated: false, identityProviderId: '' };
 
-const buildMetadata = (captured: unknown): object => ({ resourceVersion: '', annotations: {}, ...(captured as object) });
+const buildMetadata = (captured: unknown): object => ({
+  resourceVersion: '',
+  annotations: {},
+  ...(captured as object),
+});

@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { Login } from '../login.ts';
-import { OptionalComponents, defineSetNodeSchema } from '../node-schema.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../node-schema.ts';
 import { ServiceUrl } from '../values.ts';
 
 /** Config of a participant that is queried over its JSON Ledger API. Its databases are configured as another node. */

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { Synchronizers } from './responses.ts';
 import type { LedgerApi } from './ledger-api.ts';
+import { Synchronizers } from './responses.ts';
 
 const LedgerEnd = z.object({
   synchronizerTimes: z.array(z.object({ synchronizerId: z.string(), recordTime: z.iso.datetime() })).optional(),
@@ -18,7 +18,8 @@ export interface SynchronizerTime {
  * before Canton 3.6, which reports no times. The 3.6.1 release notes promise times only for requested synchronizers.
  */
 export async function fetchSynchronizerTimes(api: LedgerApi): Promise<readonly SynchronizerTime[] | undefined> {
-  const fetchTimes = async (query: string) => (await api.get(`/v2/state/ledger-end${query}`, LedgerEnd)).synchronizerTimes;
+  const fetchTimes = async (query: string) =>
+    (await api.get(`/v2/state/ledger-end${query}`, LedgerEnd)).synchronizerTimes;
   const { connectedSynchronizers } = await api.get('/v2/state/connected-synchronizers', Synchronizers);
   const connected = new Set(connectedSynchronizers.map(({ synchronizerId }) => synchronizerId));
   const idQuery = [...connected].map((id) => `synchronizer_id=${encodeURIComponent(id)}`).join('&');

@@ -7,7 +7,7 @@ import { NODE_TABLE, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.t
 import { createPositionReader } from './read.ts';
 import { LEDGER_RELATION_QUERIES, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
-import { toLogicalSynchronizerId, describeLaterUpgrade } from './upgrades.ts';
+import { describeLaterUpgrade, toLogicalSynchronizerId } from './upgrades.ts';
 import { deduplicationWaits } from './waits.ts';
 
 /** Queries for the position of a participant's ledger, and of an app that reads from it. */

@@ -1,6 +1,6 @@
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { hasTable, getTableRows, requireText } from '../tables.ts';
+import { getTableRows, hasTable, requireText } from '../tables.ts';
 
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';
@@ -17,7 +17,8 @@ export const KEY_QUERIES: readonly FactQuery[] = [
  */
 export function readNodeKeys(facts: Facts): NodeKeys | undefined {
   if (!hasTable(facts, PRIVATE)) return undefined;
-  const [inDatabase, inKms] = [getTableRows(facts, PRIVATE), hasTable(facts, IN_KMS) ? getTableRows(facts, IN_KMS) : []];
+  const inDatabase = getTableRows(facts, PRIVATE);
+  const inKms = hasTable(facts, IN_KMS) ? getTableRows(facts, IN_KMS) : [];
   return {
     keys: [
       ...inDatabase.map((row) => requireText(row, PRIVATE, 'key_id')),

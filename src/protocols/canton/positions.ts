@@ -1,14 +1,14 @@
 import type { FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
-  requireSingleRow,
-  PositionUnclear,
-  getTableRows,
   getRowsOfAllSchemas,
+  getTableRows,
+  PositionUnclear,
   quoteValue,
+  requireInteger,
+  requireSingleRow,
   requireText,
   WrongDatabase,
-  requireInteger,
 } from '../tables.ts';
 
 /** Validates an id and adds the role prefix, as in `PAR::name::1220…`. Only the node's own tables omit the prefix. */
@@ -32,17 +32,27 @@ export function readNodeId(prefix: 'PAR' | 'MED' | 'SEQ', facts: Facts): string 
 /** The participant's id in the ledger API's tables. It must be the same as the node's id. */
 export function readParticipantId(facts: Facts): string {
   const table = 'lapi_parameters';
-  const ledger = toMemberId('PAR', requireText(requireSingleRow(facts, table), table, 'participant_id'), `${table}.participant_id`);
+  const ledger = toMemberId(
+    'PAR',
+    requireText(requireSingleRow(facts, table), table, 'participant_id'),
+    `${table}.participant_id`,
+  );
   const node = readNodeId('PAR', facts);
   if (ledger !== node) throw new PositionUnclear(`lapi_parameters has ${ledger}, but common_node_id has ${node}`);
   return ledger;
 }
 
 export function readLedgerEnd(facts: Facts): Counter {
-  const [table, column] = ['lapi_parameters', 'ledger_end'];
+  const table = 'lapi_parameters';
+  const column = 'ledger_end';
   const row = requireSingleRow(facts, table);
   if (row[column] === null) throw new WrongDatabase('the participant is empty: its ledger_end is null');
-  return { name: 'ledger-end', value: requireInteger(row, table, column), unit: 'offset', source: `${table}.${column}` };
+  return {
+    name: 'ledger-end',
+    value: requireInteger(row, table, column),
+    unit: 'offset',
+    source: `${table}.${column}`,
+  };
 }
 
 /** For each physical synchronizer, the newest event that this node has received. */
@@ -72,7 +82,8 @@ export function readSequencerPosition(facts: Facts): readonly Counter[] {
   const configuration = 'sequencer_synchronizer_configuration';
   const scope = requireText(requireSingleRow(facts, configuration), configuration, 'physical_synchronizer_id');
   const [block] = getTableRows(facts, 'seq_block_height');
-  const [table, column] = ['seq_block_height', 'latest_event_ts'];
+  const table = 'seq_block_height';
+  const column = 'latest_event_ts';
   const ofBlock = block && { value: requireInteger(block, table, column), source: `${table}.${column}` };
   const watermark = readSafeWatermark(facts);
   const isBehind =
@@ -95,7 +106,8 @@ export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
  * online, as after a clean stop, returns the highest watermark, because no earlier event can still be written.
  */
 function readSafeWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
-  const [table, column] = ['sequencer_watermarks', 'watermark_ts'];
+  const table = 'sequencer_watermarks';
+  const column = 'watermark_ts';
   const [largest] = getTableRows(facts, table);
   if (largest === undefined) return undefined;
   const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : getTableRows(facts, SEQUENCER_INSTANCES);
@@ -116,7 +128,8 @@ export const SEQUENCER_HEIGHT = 'seq_block_height.height';
 
 /** The newest block in the orderer's own database. */
 export const readOrdererBlock = (facts: Facts): readonly Counter[] => {
-  const [table, column] = ['ord_metadata_output_blocks', 'block_number'];
+  const table = 'ord_metadata_output_blocks';
+  const column = 'block_number';
   return getTableRows(facts, table).map((row) => toBlockCounter('block-number', row, table, column));
 };
 
@@ -129,7 +142,8 @@ const toBlockCounter = (name: string, row: FactRow, table: string, column: strin
 
 /** The newest offset of the newest migration, over all stores of all apps in the database. */
 export function readIngestedOffset(facts: Facts): Counter {
-  const [table, column] = ['store_last_ingested_offsets', 'last_ingested_offset'];
+  const table = 'store_last_ingested_offsets';
+  const column = 'last_ingested_offset';
   const getMigrationId = (row: FactRow) => BigInt(requireInteger(row, table, 'migration_id'));
   const rows = getRowsOfAllSchemas(facts, table);
   const newest = largest(rows.map(getMigrationId));
@@ -148,6 +162,7 @@ const largest = (values: readonly bigint[]): bigint | undefined =>
 
 /** Parses a ledger offset of Splice's stores: hexadecimal text, padded with zeros to nine bytes. */
 function parseHexOffset(text: string, source: string): bigint {
-  if (!/^[0-9a-f]{18}$/.test(text)) throw new PositionUnclear(`${source} is ${quoteValue(text)}, not 18 hexadecimal digits`);
+  if (!/^[0-9a-f]{18}$/.test(text))
+    throw new PositionUnclear(`${source} is ${quoteValue(text)}, not 18 hexadecimal digits`);
   return BigInt(`0x${text}`);
 }

@@ -1,7 +1,7 @@
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, hasRows, hasTable, PositionUnclear, getTableRows, WrongDatabase } from '../tables.ts';
+import { getTableRows, hasRows, hasTable, PositionUnclear, tryReadPositions, WrongDatabase } from '../tables.ts';
 import { NODE_TABLE } from './positions.ts';
 import type { RoleReader } from './roles.ts';
 
@@ -26,7 +26,8 @@ function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleRea
   const isForeign = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
   const other = readers.find((each) => each !== reader && each.marks.some(isForeign));
   const hasOwnRows = marks.some((mark) => hasRows(facts, mark));
-  if (hasOwnRows && other !== undefined) throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
+  if (hasOwnRows && other !== undefined)
+    throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
   if (other !== undefined) throw new WrongDatabase(`the database belongs to ${other.title}, not to ${title}`);
   if (hasOwnRows || whenEmpty === 'doubt') return;
   if (![NODE_TABLE, ...marks].some((table) => hasTable(facts, table))) {

@@ -1,6 +1,6 @@
 import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
-import { PositionUnclear, getTableRows, getRowsOfAllSchemas, requireText, requireInteger } from '../tables.ts';
+import { getRowsOfAllSchemas, getTableRows, PositionUnclear, requireInteger, requireText } from '../tables.ts';
 
 /** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
 export type Relations = Pick<KnownReading, 'readsFrom' | 'servesFrom' | 'members' | 'peers'>;

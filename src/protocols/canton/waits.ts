@@ -18,7 +18,10 @@ export const deduplicationWaits: readonly Wait[] = [
     reached: (facts) => {
       const table = 'lapi_ledger_end_synchronizer_index';
       const source = (row: FactRow) => `synchronizer ${requireInteger(row, table, 'synchronizer_id')} of the ledger`;
-      return getTableRows(facts, table).map((row) => ({ source: source(row), value: requireInteger(row, table, 'record_time') }));
+      return getTableRows(facts, table).map((row) => ({
+        source: source(row),
+        value: requireInteger(row, table, 'record_time'),
+      }));
     },
   },
   {

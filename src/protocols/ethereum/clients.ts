@@ -14,16 +14,19 @@ export interface BlockMethod {
 export const toHexQuantity = (number: number): string => `0x${number.toString(16)}`;
 
 const RAW: BlockMethod = {
-  ...{ name: 'debug_getRawBlock', gives: 'bytes' },
+  name: 'debug_getRawBlock',
+  gives: 'bytes',
   call: (number) => ({ method: 'debug_getRawBlock', params: [toHexQuantity(number)] }),
 };
 /** Takes a JSON number and answers without `0x`: go-ethereum before 1.11, and GoQuorum, which is a fork of it. */
 const RLP: BlockMethod = {
-  ...{ name: 'debug_getBlockRlp', gives: 'bytes' },
+  name: 'debug_getBlockRlp',
+  gives: 'bytes',
   call: (number) => ({ method: 'debug_getBlockRlp', params: [number] }),
 };
 const JSON_BLOCK: BlockMethod = {
-  ...{ name: 'eth_getBlockByNumber', gives: 'json' },
+  name: 'eth_getBlockByNumber',
+  gives: 'json',
   call: (number) => ({ method: 'eth_getBlockByNumber', params: [toHexQuantity(number), true] }),
 };
 
@@ -35,8 +38,10 @@ const BLOCK_METHODS: Readonly<Record<Client, readonly [BlockMethod, ...BlockMeth
 };
 
 /** The client that the node reports takes precedence over the configured one. */
-export const getBlockMethods = (reported: Client | undefined, configured: Client): readonly [BlockMethod, ...BlockMethod[]] =>
-  BLOCK_METHODS[reported ?? configured];
+export const getBlockMethods = (
+  reported: Client | undefined,
+  configured: Client,
+): readonly [BlockMethod, ...BlockMethod[]] => BLOCK_METHODS[reported ?? configured];
 
 /** The client in a `web3_clientVersion` answer. Undefined if it is unknown. */
 export function parseClientVersion(version: string): Client | undefined {

@@ -2,7 +2,7 @@ import type { LedgerholdError } from '../../core/errors.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
 import { createBlockVerifier, type Findings, type OnHeader } from './blocks/verify-blocks.ts';
-import { BlockDamaged, ChainBroken, HashRuleUnclear, describeUncertainHash } from './errors.ts';
+import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
 import { verifyStream } from './verify-file.ts';
 

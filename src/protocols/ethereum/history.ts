@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { ChainBroken, HashRuleUnclear, describeUncertainHash } from './errors.ts';
+import { ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainFileReport, ChainProblem } from './report.ts';
 
 /** Expectations for all files together. */
@@ -33,12 +33,16 @@ export function findHistoryProblems(
       ...(before === undefined ? findStartProblems(report, after) : findLinkProblems(before, report)),
       ...(head !== undefined && position === reports.length - 1 ? findHeadProblems(report, head) : []),
     ].map((error) => toHistoryProblem(report.file, error));
-    return position === reports.length - 1 && head === undefined ? [...texts, ...findUncertainHeadProblems(report)] : texts;
+    return position === reports.length - 1 && head === undefined
+      ? [...texts, ...findUncertainHeadProblems(report)]
+      : texts;
   });
 }
 
 const toHistoryProblem = (file: string, error: ChainBroken | HashRuleUnclear): HistoryProblem => ({
-  ...{ file, error: error.name, text: error.message },
+  file,
+  error: error.name,
+  text: error.message,
 });
 
 /** Ledgerhold and Kaleido both put the block range in the file name. */
@@ -58,7 +62,10 @@ function findStartProblems({ first }: ChainFileReport, after: string | undefined
   return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, not ${after}`)];
 }
 
-function findLinkProblems({ file, last }: ChainFileReport, { first }: ChainFileReport): (ChainBroken | HashRuleUnclear)[] {
+function findLinkProblems(
+  { file, last }: ChainFileReport,
+  { first }: ChainFileReport,
+): (ChainBroken | HashRuleUnclear)[] {
   // An unreadable first or last block is already a problem in that file's own report.
   if (last === undefined || first === undefined) return [];
   if (first.number !== last.number + 1) {

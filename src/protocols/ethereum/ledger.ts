@@ -3,6 +3,9 @@ import { buildPayloadNode } from './payloads.ts';
 import { EthereumNode } from './schema.ts';
 
 export const ethereumLedger: ChainLedger = {
-  ...{ name: 'ethereum', keeps: 'chain', getCompanionNode: buildPayloadNode },
-  ...{ node: EthereumNode, example: 'consortium' },
+  name: 'ethereum',
+  keeps: 'chain',
+  getCompanionNode: buildPayloadNode,
+  node: EthereumNode,
+  example: 'consortium',
 };

@@ -18,7 +18,11 @@ export function buildPayloadNode(chain: EthereumNode): SetNode | undefined {
   const { name, enabled, rateLimit, components } = chain;
   if (components === undefined) return undefined;
   return {
-    ...{ protocol: 'tessera', name: NodeName.parse(toPayloadNodeName(name)), enabled, rateLimit, chain },
+    protocol: 'tessera',
+    name: NodeName.parse(toPayloadNodeName(name)),
+    enabled,
+    rateLimit,
+    chain,
     // There is only one component, so no time passes between components. 60 is the smallest valid value.
     maxSpread: 60,
     components: { [ComponentName.parse('tessera')]: components.tessera },

@@ -13,7 +13,9 @@ const findRpcUrlProblem = (url: string): string | undefined =>
 const Rpc = z.union([
   z
     .string()
-    .refine((url) => findRpcUrlProblem(url) === undefined, { error: ({ input }) => findRpcUrlProblem(String(input)) ?? '' })
+    .refine((url) => findRpcUrlProblem(url) === undefined, {
+      error: ({ input }) => findRpcUrlProblem(String(input)) ?? '',
+    })
     .meta({ format: 'uri' }),
   Secret,
 ]);

@@ -22,9 +22,13 @@ export interface VerifyFileTask {
 /** Often enough for a smooth progress bar. */
 const PROGRESS_INTERVAL_MS = 200;
 
-async function runTask({ file, given, hash = false, rule, consensus }: VerifyFileTask, port: MessagePort): Promise<void> {
+async function runTask(
+  { file, given, hash = false, rule, consensus }: VerifyFileTask,
+  port: MessagePort,
+): Promise<void> {
   const sendMessage = (message: WorkerMessage<readonly ChainFileReport[]>) => port.postMessage(message);
-  let [read, lastReportAt] = [0, performance.now()];
+  let read = 0;
+  let lastReportAt = performance.now();
   const onRead = (count: number) => {
     read += count;
     if (performance.now() - lastReportAt < PROGRESS_INTERVAL_MS) return;
@@ -34,7 +38,8 @@ async function runTask({ file, given, hash = false, rule, consensus }: VerifyFil
   try {
     const keccak = await createKeccak256();
     // Imported lazily, because seal recovery needs a native library.
-    const seals = consensus && (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
+    const seals =
+      consensus && (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
     const options = { rule, keccak, onRead, ...(seals && { seals }) };
     const result =
       given === undefined

@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
-import { createBlockSplitter } from './blocks/splitter.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
+import { createBlockSplitter } from './blocks/splitter.ts';
 import { type BlockVerifier, createBlockVerifier } from './blocks/verify-blocks.ts';
 import { ChainFileDamaged } from './errors.ts';
 import type { ChainFileReport } from './report.ts';

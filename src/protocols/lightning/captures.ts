@@ -5,10 +5,10 @@ import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { HsmSecretOfOtherNode, HsmSecretUnusable, RecoveryUnreadable } from './errors.ts';
-import { RECOVERY_CONTENT, parseRecoveryReading } from './recovery.ts';
-import { getErrorCode, type LightningRpc, createLightningRpc, MethodMissing } from './rpc.ts';
+import { parseRecoveryReading, RECOVERY_CONTENT } from './recovery.ts';
+import { createLightningRpc, getErrorCode, type LightningRpc, MethodMissing } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { deriveNodeId, SECRET_CONTENT, detectSecretFormat, parseSecretReading } from './secret.ts';
+import { deriveNodeId, detectSecretFormat, parseSecretReading, SECRET_CONTENT } from './secret.ts';
 
 /** The response of `getinfo`. */
 export const Info = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
@@ -23,7 +23,10 @@ type Capture = (folder: string, rpc: LightningRpc, ports: FetchPorts) => Promise
 function createComponent({ folder }: LightningNode, name: string, call: string, capture: Capture): Fetched {
   const source = { kind: 'lightning', at: folder };
   return {
-    ...{ component: name, source, call: `${call} in ${folder}`, onAws: { elsewhere: source } },
+    component: name,
+    source,
+    call: `${call} in ${folder}`,
+    onAws: { elsewhere: source },
     capture: async (ports) => ({
       ...(await capture(folder, createLightningRpc({ folder }, ports.signal), ports)),
       endedAt: toInstant(ports.now()),
@@ -47,8 +50,11 @@ async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPort
     if (owner !== undefined && owner !== id) throw new HsmSecretOfOtherNode(path, owner, id);
     const artifact = await ports.store(bytes, { name: '.bin', content: SECRET_CONTENT });
     return {
-      ...{ startedAt, artifacts: [artifact], reading: parseSecretReading(bytes) },
-      ...{ versions: { lightningd: version }, notes: { node: id, form } },
+      startedAt,
+      artifacts: [artifact],
+      reading: parseSecretReading(bytes),
+      versions: { lightningd: version },
+      notes: { node: id, form },
     };
   } finally {
     bytes.fill(0);

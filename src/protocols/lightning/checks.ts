@@ -5,7 +5,7 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { Info } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
-import { getErrorCode, createLightningRpc } from './rpc.ts';
+import { createLightningRpc, getErrorCode } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat } from './secret.ts';
 
@@ -19,7 +19,8 @@ export const secretCheck: NodeCheck<LightningNode> = {
     const bytes = await readFile(path).catch((error: unknown) => {
       throw new HsmSecretUnusable(path, getErrorCode(error));
     });
-    const [form, owner] = [detectSecretFormat(bytes), deriveNodeId(bytes)];
+    const form = detectSecretFormat(bytes);
+    const owner = deriveNodeId(bytes);
     bytes.fill(0);
     if (form === undefined || (owner !== undefined && owner !== id)) {
       const text = `${name}: ${path} is not the secret of the running node ${id}`;

@@ -1,8 +1,8 @@
 import type { Protocol } from '../protocol.ts';
 import { tryReadPositions, WrongDatabase } from '../tables.ts';
 import { lightningOrdering } from './ordering.ts';
-import { RECOVERY_CONTENT, parseRecoveryReading } from './recovery.ts';
-import { SECRET_CONTENT, parseSecretReading } from './secret.ts';
+import { parseRecoveryReading, RECOVERY_CONTENT } from './recovery.ts';
+import { parseSecretReading, SECRET_CONTENT } from './secret.ts';
 
 export const lightning: Protocol = {
   ...lightningOrdering,

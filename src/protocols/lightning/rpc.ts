@@ -27,7 +27,11 @@ const RpcResponse = z.union([
 export function createLightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: AbortSignal): LightningRpc {
   const socket = join(folder, 'lightning-rpc');
   return async (method, params, schema) => {
-    const text = await sendRequest(socket, JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }), signal);
+    const text = await sendRequest(
+      socket,
+      JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }),
+      signal,
+    );
     const response = RpcResponse.safeParse(parseJson(text));
     if (!response.success) throw new LightningSilent(socket, `its answer to ${method} is not JSON-RPC`);
     if ('error' in response.data) {

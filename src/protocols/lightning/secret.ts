@@ -34,7 +34,8 @@ export function deriveNodeId(bytes: Uint8Array): string | undefined {
 
 /** Reads which node the secret belongs to. The result reveals nothing else about the secret. */
 export function parseSecretReading(bytes: Uint8Array): Reading {
-  if (detectSecretFormat(bytes) === undefined) return { status: 'unknown', reason: `${bytes.length} bytes are no hsm_secret` };
+  if (detectSecretFormat(bytes) === undefined)
+    return { status: 'unknown', reason: `${bytes.length} bytes are no hsm_secret` };
   return { status: 'known', role: 'hsm-secret', identity: deriveNodeId(bytes) ?? null, counters: [] };
 }
 

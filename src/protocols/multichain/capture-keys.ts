@@ -6,11 +6,11 @@ import { readTip, selectMiners } from './chain.ts';
 import { ChainParameters, KEYS_CONTENT, KeysDocument, toKeysReading } from './document.ts';
 import { readHandshakeAddresses } from './fence/other-nodes.ts';
 import { findKeyUsedByOtherNode, type TwinNode } from './fence/twin.ts';
-import { ignoreRefusedCall, type WalletRpc, createWalletRpc } from './rpc.ts';
+import { createWalletRpc, ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { readSubscribed } from './subscriptions.ts';
 import { queryAddresses, readBalances, readUnlistedKeys, readWallet } from './wallet.ts';
-import { isEncrypted, readWalletInfo, ignoreDamagedWalletError, withUnlockedWallet } from './wallet-lock.ts';
+import { ignoreDamagedWalletError, isEncrypted, readWalletInfo, withUnlockedWallet } from './wallet-lock.ts';
 
 type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'>;
 
@@ -31,7 +31,9 @@ export async function captureKeys(
   try {
     const artifact = await ports.store(bytes, { name: '.json', content: KEYS_CONTENT });
     return {
-      ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact] },
+      startedAt,
+      endedAt: toInstant(ports.now()),
+      artifacts: [artifact],
       reading: toKeysReading(document),
       versions: { multichain: Info.safeParse(document.node).data?.version ?? 'unknown' },
       notes: { ...buildReceiptNotes(document), ...network },

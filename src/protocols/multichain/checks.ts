@@ -4,9 +4,15 @@ import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { describeDamage, describeDumpOnDisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { listAddresses, createNoPrivateKeysError } from './wallet.ts';
+import { createNoPrivateKeysError, listAddresses } from './wallet.ts';
 import { assertFolderShared, isInMemory } from './wallet-files.ts';
-import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfo, type WalletInfo, withUnlockedWallet } from './wallet-lock.ts';
+import {
+  isEncrypted,
+  LONG_UNLOCK_SECONDS,
+  readWalletInfo,
+  type WalletInfo,
+  withUnlockedWallet,
+} from './wallet-lock.ts';
 
 /** Checks that the wallet can export private keys, and that the newest set has all its addresses. Retains no key. */
 export const walletCheck: NodeCheck<MultiChainNode> = {

@@ -93,7 +93,10 @@ export const KEY_COUNT = 'private-keys';
  * `sort | sha256sum`, so it is only compared with counters for the same addresses.
  */
 export const buildCopiedKeysCounter = (addresses: readonly string[], source: string): Counter => ({
-  ...{ name: KEY_COUNT, unit: 'offset', value: String(addresses.length), source },
+  name: KEY_COUNT,
+  unit: 'offset',
+  value: String(addresses.length),
+  source,
   scope: `addresses ${sha256(
     Buffer.from(
       addresses
@@ -105,10 +108,16 @@ export const buildCopiedKeysCounter = (addresses: readonly string[], source: str
 });
 
 /** A node's identity is the address that it uses in handshakes with its peers. */
-export function toKeysReading({ runtime, lastBlock, keys }: Pick<KeysDocument, 'runtime' | 'lastBlock' | 'keys'>): Reading {
+export function toKeysReading({
+  runtime,
+  lastBlock,
+  keys,
+}: Pick<KeysDocument, 'runtime' | 'lastBlock' | 'keys'>): Reading {
   const copied = keys.filter((key) => key.copied === true).map(({ address }) => address);
   return {
-    ...{ status: 'known', role: 'keys', identity: runtime.handshakelocal || null },
+    status: 'known',
+    role: 'keys',
+    identity: runtime.handshakelocal || null,
     counters: [
       { name: 'height', unit: 'block', value: String(lastBlock.height), source: 'getlastblockinfo' },
       { name: KEY_COUNT, unit: 'offset', value: String(keys.length), source: 'dumpprivkey' },

@@ -1,7 +1,7 @@
 import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
-import { splitIntoGroups, type ListedAddress, listAddresses } from './wallet.ts';
+import { type ListedAddress, listAddresses, splitIntoGroups } from './wallet.ts';
 
 /** The keys and addresses to import into a wallet. */
 export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
@@ -60,7 +60,11 @@ async function importWatched(
 }
 
 /** Only the last batch triggers a rescan, which also covers everything imported before it. */
-async function importKeys(rpc: WalletRpc, { keys }: Wallet, existing: ReadonlyMap<string, ListedAddress>): Promise<number> {
+async function importKeys(
+  rpc: WalletRpc,
+  { keys }: Wallet,
+  existing: ReadonlyMap<string, ListedAddress>,
+): Promise<number> {
   const missing = keys.filter(({ address }) => existing.get(address)?.ismine !== true);
   const groups = groupByLabel(missing);
   for (const [at, [label, group]] of groups.entries()) {
@@ -95,7 +99,11 @@ const listUnsynchronized = (listed: ReadonlyMap<string, ListedAddress>): ListedA
     .filter(({ synchronized }) => !synchronized)
     .toSorted((one, other) => Number(one.ismine) - Number(other.ismine));
 
-function assertImportComplete(name: string, { keys, watchOnly, scripts }: Wallet, after: ReadonlyMap<string, ListedAddress>) {
+function assertImportComplete(
+  name: string,
+  { keys, watchOnly, scripts }: Wallet,
+  after: ReadonlyMap<string, ListedAddress>,
+) {
   const lost = [
     ...keys.filter(({ address }) => after.get(address)?.ismine !== true),
     ...[...watchOnly, ...scripts].filter((each) => isMissing(each, after)),

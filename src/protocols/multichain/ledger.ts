@@ -9,10 +9,10 @@ import { omitUncapturable } from './health/omissions.ts';
 import { listSetRisks } from './health/risks.ts';
 import { createKeysComponent } from './keys.ts';
 import { multichain } from './multichain.ts';
-import { multichainOnAws, explainKeysNotOnAws } from './on-aws.ts';
+import { explainKeysNotOnAws, multichainOnAws } from './on-aws.ts';
 import { listFileSteps } from './restore/file-steps.ts';
 import { MultiChainNode } from './schema.ts';
-import { stateChecks, listStateComponents } from './state/state.ts';
+import { listStateComponents, stateChecks } from './state/state.ts';
 import { listWalletFileComponents } from './wallet-files.ts';
 
 export const multichainLedger: SetLedger<MultiChainNode> = {

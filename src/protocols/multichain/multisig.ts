@@ -12,7 +12,9 @@ const KEY_LENGTHS = [33, 65];
 /** Reads a script such as "2 of these 3 keys"; undefined for any other one. */
 export function parseMultisigScript(script: string): Multisig | undefined {
   const bytes = Buffer.from(script, 'hex');
-  const [signatures = 0, count = 0, end] = [bytes[0], bytes.at(-2), bytes.at(-1)];
+  const signatures = bytes[0] ?? 0;
+  const count = bytes.at(-2) ?? 0;
+  const end = bytes.at(-1);
   const keys: string[] = [];
   let at = 1;
   while (at < bytes.length - 2) {

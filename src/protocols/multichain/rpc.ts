@@ -3,7 +3,7 @@ import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
-import { withRetry, systemRetryTiming } from '../retry.ts';
+import { systemRetryTiming, withRetry } from '../retry.ts';
 import { NodeStarting, NotMultiChain, WalletCallFailed, WalletLocked, WrongChainName } from './errors.ts';
 import type { MultiChainNode } from './schema.ts';
 

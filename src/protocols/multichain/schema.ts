@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { OptionalComponents, defineSetNodeSchema } from '../node-schema.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../node-schema.ts';
 import { Secret } from '../values.ts';
 import { endpointFields } from './endpoint.ts';
 import { standbyFields } from './fence/schema.ts';

@@ -77,7 +77,9 @@ export async function findOffChainStreams(rpc: WalletRpc): Promise<OffChainStrea
   const streams = flatten({ streams: (await readSubscribed(rpc)).streams, assets: [] });
   const found: OffChainStream[] = [];
   for (const stream of streams) {
-    const items = await ignoreRefusedCall(rpc.call('liststreamitems', [stream.id, false, SAMPLED_ITEMS], z.array(Item)));
+    const items = await ignoreRefusedCall(
+      rpc.call('liststreamitems', [stream.id, false, SAMPLED_ITEMS], z.array(Item)),
+    );
     const offChain = (items ?? []).filter(({ offchain }) => offchain);
     const unavailable = offChain.filter(({ available }) => !available).length;
     if (offChain.length > 0) found.push({ ...stream, unavailable });

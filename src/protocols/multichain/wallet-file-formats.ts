@@ -28,7 +28,12 @@ export const WALLET_FILE_READINGS: Readonly<Record<string, ContentReader>> = {
 
 const DUMP_END = '\n# End of dump\n';
 
-const toKnownReading = (role: string, counters: Counter[]): Reading => ({ status: 'known', role, identity: null, counters });
+const toKnownReading = (role: string, counters: Counter[]): Reading => ({
+  status: 'known',
+  role,
+  identity: null,
+  counters,
+});
 const toUnknownReading = (reason: string): Reading => ({ status: 'unknown', reason });
 
 /** Version 1 wallets are Berkeley DB files, whose first page holds this magic number and the page size. */

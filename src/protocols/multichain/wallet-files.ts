@@ -26,12 +26,16 @@ const FILES: readonly WalletFile[] = [
 
 /** Returns the components for the wallet files that the node exports, or none if the config has no `walletFolder`. */
 export const listWalletFileComponents = (node: MultiChainNode): readonly Fetched[] =>
-  node.walletFolder === undefined ? [] : FILES.map((file) => createWalletFileComponent(file, node, node.walletFolder ?? ''));
+  node.walletFolder === undefined
+    ? []
+    : FILES.map((file) => createWalletFileComponent(file, node, node.walletFolder ?? ''));
 
 function createWalletFileComponent(file: WalletFile, node: MultiChainNode, folder: string): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
-    ...{ component: file.component, source, onAws: { elsewhere: source } },
+    component: file.component,
+    source,
+    onAws: { elsewhere: source },
     call: `${file.method} of ${node.blockchain} at ${node.rpc}, by way of ${folder}`,
     capture: (ports) => captureWalletFile(file, node, folder, ports),
   };

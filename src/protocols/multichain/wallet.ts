@@ -94,7 +94,8 @@ export async function readWallet(
     });
     if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
     ({ listed, missing } = await listMissingKeys());
-    if (missing.length === 0) return addCopiedKeys(node, rpc, form, classifyAddresses(node, listed, keys, form), copied);
+    if (missing.length === 0)
+      return addCopiedKeys(node, rpc, form, classifyAddresses(node, listed, keys, form), copied);
   }
   throw new WalletChanging(node);
 }
@@ -148,7 +149,12 @@ export async function readUnlistedKeys(
 
 const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
 
-function classifyAddresses(node: string, listed: readonly ListedAddress[], keys: ReadonlyMap<string, string>, form: AddressFormat): Wallet {
+function classifyAddresses(
+  node: string,
+  listed: readonly ListedAddress[],
+  keys: ReadonlyMap<string, string>,
+  form: AddressFormat,
+): Wallet {
   const wallet: { [Kind in keyof Wallet]: Wallet[Kind][number][] } = { keys: [], watchOnly: [], scripts: [] };
   for (const { address, account, hex: script } of listed) {
     const named = { address, ...(account && { label: account }) };

@@ -3,7 +3,7 @@ import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { getIdentitiesSource, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
 import { captureSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
-import { toValidatorNode, type SvNode } from './schema.ts';
+import { type SvNode, toValidatorNode } from './schema.ts';
 
 /** The identities of a super validator's nodes, captured from the SV app or kept elsewhere. */
 export function createSvIdentitiesComponent(node: SvNode): Fetched {

@@ -16,7 +16,9 @@ export function listCometbftComponents({ cometbft }: SvNode): Fetched[] {
       startedAt,
       artifacts: [await ports.store(bytes, { name: '.json', content })],
       endedAt: toInstant(ports.now()),
-      ...{ reading: parseVolumeReading(bytes), versions: {}, notes },
+      reading: parseVolumeReading(bytes),
+      versions: {},
+      notes,
     };
   };
   return [

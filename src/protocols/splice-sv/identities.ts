@@ -48,9 +48,7 @@ interface SvFacts extends IdentitiesFacts {
 function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFacts {
   const parsed = IdentitiesResponse.safeParse(parseJsonOrFail(body, fail));
   if (!parsed.success)
-    return fail(
-      `its field ${parsed.error.issues[0]?.path.join('.') || 'at the top'} is missing or has a wrong value`,
-    );
+    return fail(`its field ${parsed.error.issues[0]?.path.join('.') || 'at the top'} is missing or has a wrong value`);
   const { participant, sequencer, mediator, domain_id: synchronizer } = parsed.data.identities;
   const bytes = Buffer.from(JSON.stringify(participant));
   try {
@@ -112,10 +110,16 @@ export async function captureSvIdentities(
   try {
     const artifact = await ports.store(body, { name: '.json', content: SV_IDENTITIES });
     return {
-      ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact], reading: toIdentitiesReading(id) },
+      startedAt,
+      endedAt: toInstant(ports.now()),
+      artifacts: [artifact],
+      reading: toIdentitiesReading(id),
       versions: version === undefined ? {} : { splice: version },
       notes: {
-        ...{ class: form, fingerprint, keys: String(keys), ...others },
+        class: form,
+        fingerprint,
+        keys: String(keys),
+        ...others,
         ...(kmsKeys.length > 0 && { kmsKeys: kmsKeys.join(' ') }),
         ...(source.scan !== undefined && (await fetchScanFacts(source.scan, ports.http([source.scan]), ports.signal))),
       },
@@ -125,7 +129,12 @@ export async function captureSvIdentities(
   }
 }
 
-const toIdentitiesReading = (identity: string): Reading => ({ status: 'known', role: 'identities', identity, counters: [] });
+const toIdentitiesReading = (identity: string): Reading => ({
+  status: 'known',
+  role: 'identities',
+  identity,
+  counters: [],
+});
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function parseSvIdentitiesReading(body: Uint8Array): Reading {

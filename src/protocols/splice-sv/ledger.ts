@@ -8,7 +8,7 @@ import { createSvIdentitiesComponent } from './captures.ts';
 import { listCometbftComponents } from './cometbft.ts';
 import { fetchSvIdentities } from './identities.ts';
 import { spliceSvOnAws } from './on-aws.ts';
-import { toValidatorNode, SvNode } from './schema.ts';
+import { SvNode, toValidatorNode } from './schema.ts';
 import { spliceSv } from './splice-sv.ts';
 
 /** Checks that the SV app returns the identities. Stores nothing. */
@@ -17,7 +17,8 @@ const identitiesCheck: NodeCheck<SvNode> = {
   title: 'identities',
   run: async (node, ports) => {
     const source = getIdentitiesSource(toValidatorNode(node), ports);
-    if (source === undefined) return [{ level: 'ok', text: `${node.name}: ${createSvIdentitiesComponent(node).source.at}` }];
+    if (source === undefined)
+      return [{ level: 'ok', text: `${node.name}: ${createSvIdentitiesComponent(node).source.at}` }];
     const { body, id, sequencer, mediator } = await fetchSvIdentities(source, ports);
     body.fill(0);
     return [{ level: 'ok', text: `${node.name}: ${id}, ${sequencer}, ${mediator}` }];
@@ -40,7 +41,8 @@ export const spliceSvLedger: SetLedger<SvNode> = {
   warnings: (node) => spliceLedger.warnings?.(toValidatorNode(node)) ?? [],
   checks: [identitiesCheck, { ...scanCheck, run: (node, ports) => scanCheck.run(toValidatorNode(node), ports) }],
   listMissingFacts: listUnavailableFacts,
-  describeNetworkUpgrade: async (node, set, ports) => spliceLedger.describeNetworkUpgrade?.(toValidatorNode(node), set, ports),
+  describeNetworkUpgrade: async (node, set, ports) =>
+    spliceLedger.describeNetworkUpgrade?.(toValidatorNode(node), set, ports),
   // One secret for the client, and one for the copy of the identities.
   secretsOnAws: 2,
   onAws: spliceSvOnAws,

@@ -3,7 +3,7 @@ import { canton } from '../canton/canton.ts';
 import type { Protocol } from '../protocol.ts';
 import { parseAbsenceReading } from '../splice/identities.ts';
 import { VOLUME_CONTENTS } from '../volumes.ts';
-import { SV_IDENTITIES, parseSvIdentitiesReading } from './identities.ts';
+import { parseSvIdentitiesReading, SV_IDENTITIES } from './identities.ts';
 import { spliceSvOrdering } from './ordering.ts';
 
 const NEW_NODE = 'have the super validator offboarded by a vote, and onboard a node with new identities';

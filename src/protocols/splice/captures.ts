@@ -1,8 +1,8 @@
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts } from '../fetched.ts';
-import { toAuth, type Login } from '../login.ts';
-import { captureIdentities, type IdentitiesSource, getIdentitiesEndpoint } from './identities.ts';
+import { type Login, toAuth } from '../login.ts';
+import { captureIdentities, getIdentitiesEndpoint, type IdentitiesSource } from './identities.ts';
 import { fetchScanFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
 
@@ -25,7 +25,8 @@ export function createIdentitiesComponent(node: SpliceNode): Fetched {
 async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promise<Captured> {
   const participant = node.participant ?? (await ports.readIdentity('participant'));
   const { keptElsewhere } = node.identities;
-  if (keptElsewhere !== undefined) return addScanFacts(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
+  if (keptElsewhere !== undefined)
+    return addScanFacts(await ports.recordAbsence({ keptElsewhere }, participant), node, ports);
   const source = getIdentitiesSource(node, ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const captured = await captureIdentities(

@@ -2,7 +2,7 @@ import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { createIdentitiesComponent, getIdentitiesSource, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';
-import { fetchScanFacts, listUnavailableFacts, describeSynchronizerChange } from './scan.ts';
+import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
 
 /** Checks that the validator's endpoint returns the node's identities. Stores nothing. */
@@ -11,7 +11,8 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
   title: 'identities',
   run: async (node, ports) => {
     const source = getIdentitiesSource(node, ports);
-    if (source === undefined) return [{ level: 'ok', text: `${node.name}: ${createIdentitiesComponent(node).source.at}` }];
+    if (source === undefined)
+      return [{ level: 'ok', text: `${node.name}: ${createIdentitiesComponent(node).source.at}` }];
     const { now, signal } = ports;
     const {
       body,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { toCanonicalBytes, type Digest } from '../../core/canonical.ts';
+import { type Digest, toCanonicalBytes } from '../../core/canonical.ts';
 import type { Sha256 } from '../../core/names.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */

@@ -75,7 +75,11 @@ export function isJsonObject(body: Buffer): boolean {
   }
 }
 
-function validateIdentitiesResponse(endpoint: string, { status, body }: HttpResponse, registered: string | undefined): IdentitiesFacts {
+function validateIdentitiesResponse(
+  endpoint: string,
+  { status, body }: HttpResponse,
+  registered: string | undefined,
+): IdentitiesFacts {
   if (status === 401 || status === 403) throw new NotAnAdministrator(endpoint, status);
   if (NOT_SERVED_STATUSES.includes(status)) throw new IdentitiesNotServed(endpoint, status);
   // Splice responds with 400 and a JSON object if the participant refuses. A 400 from another server looks different.

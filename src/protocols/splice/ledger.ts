@@ -3,7 +3,7 @@ import type { SetLedger } from '../ledger.ts';
 import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, scanCheck } from './checks.ts';
 import { spliceCommands } from './disaster/commands.ts';
-import { fetchScanFacts, listUnavailableFacts, describeSynchronizerChange } from './scan.ts';
+import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
 import { SpliceNode } from './schema.ts';
 import { splice } from './splice.ts';
 
@@ -23,7 +23,9 @@ export const spliceLedger: SetLedger<SpliceNode> = {
   verbs: spliceCommands,
   listMissingFacts: listUnavailableFacts,
   describeNetworkUpgrade: async ({ scan }, { facts }, { http, signal }) =>
-    scan === undefined ? undefined : describeSynchronizerChange(facts, await fetchScanFacts(scan, http([scan]), signal)),
+    scan === undefined
+      ? undefined
+      : describeSynchronizerChange(facts, await fetchScanFacts(scan, http([scan]), signal)),
   // One secret for the client, and one for the copy of the identities.
   secretsOnAws: 2,
 };

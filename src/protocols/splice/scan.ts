@@ -35,7 +35,10 @@ export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSig
   ]);
   const serial = typeof active === 'string' ? active : String(active.serial);
   if (typeof listed === 'string') return { serial, logicalSynchronizer: listed, migrationId: listed };
-  return { serial, ...selectActiveSynchronizer(listed.domainSequencers, typeof active === 'string' ? undefined : active.serial) };
+  return {
+    serial,
+    ...selectActiveSynchronizer(listed.domainSequencers, typeof active === 'string' ? undefined : active.serial),
+  };
 }
 
 /** The synchronizer whose sequencers have the active serial. Without serials, the only synchronizer. */
@@ -51,7 +54,8 @@ function selectActiveSynchronizer(listed: Listed, serial: number | undefined) {
   const migrationIds = migrations.filter((migrationId) => migrationId !== -1);
   return {
     logicalSynchronizer: pickSingleValue(candidates.map(({ domainId }) => domainId)),
-    migrationId: migrations.length > 0 && migrationIds.length === 0 ? BY_SERIAL : pickSingleValue(migrationIds.map(String)),
+    migrationId:
+      migrations.length > 0 && migrationIds.length === 0 ? BY_SERIAL : pickSingleValue(migrationIds.map(String)),
   };
 }
 
@@ -62,10 +66,18 @@ const BY_SERIAL = 'none: the serial counts';
  * Says how the synchronizer has changed since a set. Undefined if it has not, or this is unknown. A set from before an
  * upgrade can be restored only while the nodes of the old synchronizer are running.
  */
-export function describeSynchronizerChange(facts: Readonly<Record<string, string>>, now: ScanFacts): string | undefined {
+export function describeSynchronizerChange(
+  facts: Readonly<Record<string, string>>,
+  now: ScanFacts,
+): string | undefined {
   const getSetFact = (name: keyof ScanFacts) => Object.entries(facts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
-  const [serial, synchronizer] = [getSetFact('serial'), getSetFact('logicalSynchronizer')];
-  if (isFactAvailable(synchronizer) && isFactAvailable(now.logicalSynchronizer) && synchronizer !== now.logicalSynchronizer) {
+  const serial = getSetFact('serial');
+  const synchronizer = getSetFact('logicalSynchronizer');
+  if (
+    isFactAvailable(synchronizer) &&
+    isFactAvailable(now.logicalSynchronizer) &&
+    synchronizer !== now.logicalSynchronizer
+  ) {
     return `it is from the synchronizer ${synchronizer}, but Scan has ${now.logicalSynchronizer}: it belongs to another network, or the network was reset`;
   }
   if (!isFactAvailable(serial) || !isFactAvailable(now.serial) || serial === now.serial) return undefined;

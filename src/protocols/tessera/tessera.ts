@@ -1,7 +1,7 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { tryReadPositions, hasTable, PositionUnclear, getTableRows, WrongDatabase, requireInteger } from '../tables.ts';
+import { getTableRows, hasTable, PositionUnclear, requireInteger, tryReadPositions, WrongDatabase } from '../tables.ts';
 import { tesseraOrdering } from './ordering.ts';
 
 /**

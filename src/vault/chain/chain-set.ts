@@ -1,7 +1,7 @@
 import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findHeadSeq } from '../manifest-log.ts';
-import { NoSuchSet, listVaultNodes } from '../manifests.ts';
+import { listVaultNodes, NoSuchSet } from '../manifests.ts';
 import { HISTORY, readHistory } from './history.ts';
 import { readChainManifestsNewestFirst } from './newest-history.ts';
 

@@ -52,6 +52,7 @@ export function openChainFile(
 
 function decompressFile(source: AsyncIterable<Uint8Array>, compression: FileCompression, key: string) {
   if (compression === 'none') return source;
-  const createDamagedError = (cause: unknown) => createChainFileError(key, `it is not complete ${compression} data`, { cause });
+  const createDamagedError = (cause: unknown) =>
+    createChainFileError(key, `it is not complete ${compression} data`, { cause });
   return createDecompressor(compression, createDamagedError)(source);
 }

@@ -5,8 +5,8 @@ import {
   type ChainRecord,
   ConsensusStalled,
   describeAnswer,
-  getEndBlock,
   FILES_PER_RUN,
+  getEndBlock,
   NodeBehind,
 } from '../../core/chain/chain.ts';
 import { describeBacklog, type Observed } from '../../core/chain/observations.ts';

@@ -4,7 +4,7 @@ import { sha256 } from '../../io/digest.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
-import { readCitedRecord, HISTORY } from './history.ts';
+import { HISTORY, readCitedRecord } from './history.ts';
 
 /** An object with the size and digest that it was sealed with. */
 export interface Listed {
@@ -18,7 +18,12 @@ export interface Listed {
  * its signature. Undefined if the manifest does not list this key. Rejects with `ChainDamaged`, or with
  * `HistoryDamaged` if a listed object is missing or has changed.
  */
-export async function findListedObject(vault: Vault, node: string, seq: number, key: string): Promise<Listed | undefined> {
+export async function findListedObject(
+  vault: Vault,
+  node: string,
+  seq: number,
+  key: string,
+): Promise<Listed | undefined> {
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
   if (!isChainKey(node, key)) return undefined;
   const manifest = await readSealedManifest(vault, HISTORY, node, seq);
@@ -40,7 +45,8 @@ export async function findListedObject(vault: Vault, node: string, seq: number, 
 async function hashSmallObject(vault: Vault, key: string, sealed?: string): Promise<Listed> {
   const bytes = await vault.get(key);
   const digest = bytes && sha256(bytes);
-  if (bytes === undefined || digest === undefined || (sealed !== undefined && digest !== sealed)) throw createDamagedError(key);
+  if (bytes === undefined || digest === undefined || (sealed !== undefined && digest !== sealed))
+    throw createDamagedError(key);
   return { key, size: bytes.length, sha256: digest };
 }
 

@@ -4,12 +4,15 @@ import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainManifestKey, getChainManifestsPrefix } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { readOrAddFinding } from '../verify-log.ts';
-import { hasSlot, findNewestTrustedManifest } from '../sets/newest.ts';
+import { findNewestTrustedManifest, hasSlot } from '../sets/newest.ts';
 import type { Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 /** Yields a chain's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
-export async function* readChainManifestsNewestFirst(vault: Vault, node: string): AsyncIterable<Document<ChainManifest>> {
+export async function* readChainManifestsNewestFirst(
+  vault: Vault,
+  node: string,
+): AsyncIterable<Document<ChainManifest>> {
   const numbered = { prefix: getChainManifestsPrefix(node), keyOf: (n: number) => getChainManifestKey(node, n) };
   for (let seq = await findNewestNumber(vault, numbered); seq > 0; seq--) {
     const key = getChainManifestKey(node, seq);
@@ -28,10 +31,12 @@ export const findNewestSignedManifest = (
   node: string,
   trust: Trust,
   since: Date,
-): Promise<Document<ChainManifest> | undefined> => findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, since);
+): Promise<Document<ChainManifest> | undefined> =>
+  findNewestTrustedManifest(vault, readChainManifestsNewestFirst(vault, node), trust, since);
 
 /** The slot that continues the newest run if that run exported as much as one run may. Otherwise undefined. */
 export async function findContinuationSlot(vault: Vault, node: string): Promise<Date | undefined> {
-  for await (const { value } of readChainManifestsNewestFirst(vault, node)) return hasReachedFileLimit(value) ? getCatchUpSlot(value) : undefined;
+  for await (const { value } of readChainManifestsNewestFirst(vault, node))
+    return hasReachedFileLimit(value) ? getCatchUpSlot(value) : undefined;
   return undefined;
 }

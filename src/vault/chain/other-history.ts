@@ -1,14 +1,14 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import type { Finding } from '../../core/proof.ts';
-import type { Seal, ManifestLog } from '../../core/seen.ts';
+import type { ManifestLog, Seal } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createSeqRange, mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { ForeignVault } from '../format.ts';
 import { findHeadSeq } from '../manifest-log.ts';
 import { listVaultNodes } from '../manifests.ts';
-import { verifyManifest, verifyManifestLink } from '../verify-log.ts';
-import { mapConcurrent, createSeqRange } from '../concurrency.ts';
 import type { Trust } from '../trust.ts';
+import { verifyManifest, verifyManifestLink } from '../verify-log.ts';
 import { HISTORY } from './history.ts';
 
 /**

@@ -2,7 +2,7 @@ import { toSlot } from '../../core/schedule.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument } from '../documents.ts';
-import { getLeasesPrefix, parseKeyNumber, getRecordsPrefix } from '../layout.ts';
+import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { readAgreement } from './history.ts';
 
@@ -37,7 +37,10 @@ export async function findHeldLease(
 ): Promise<{ readonly lease: Lease; readonly since: Date } | undefined> {
   const oldest = new Date(now.getTime() - LOOKBACK_MS);
   const claims = new Map<string, { key: string; since: Date }>();
-  for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${toSlot(oldest)}`)) {
+  for await (const { key, modifiedAt } of vault.list(
+    getLeasesPrefix(node),
+    `${getLeasesPrefix(node)}${toSlot(oldest)}`,
+  )) {
     const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
     if (parseKeyNumber(key) === undefined || modifiedAt < oldest) continue;
     claims.set(slot, { key, since: claims.get(slot)?.since ?? modifiedAt });

@@ -2,9 +2,15 @@ import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
 import type { Replaced } from '../../core/chain/observations.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
-import { splitBlocks } from '../../protocols/ethereum/blocks/split-blocks.ts';
 import { toHex } from '../../protocols/ethereum/blocks/keccak.ts';
-import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from '../../protocols/ethereum/blocks/layout.ts';
+import {
+  createBlockLayout,
+  FIELD,
+  getFieldEnd,
+  getFieldStart,
+  readLayout,
+} from '../../protocols/ethereum/blocks/layout.ts';
+import { splitBlocks } from '../../protocols/ethereum/blocks/split-blocks.ts';
 import { isRaftTimestamp } from '../../protocols/ethereum/blocks/timestamp.ts';
 import { readBlockTimestamp } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -62,7 +68,10 @@ async function readHashes(
   try {
     for await (const block of splitBlocks(openChainFile(vault, node, file).blocks)) {
       readLayout(block, 0, block.length, layout);
-      const parent = block.subarray(getFieldStart(block, layout, FIELD.parentHash), getFieldEnd(layout, FIELD.parentHash));
+      const parent = block.subarray(
+        getFieldStart(block, layout, FIELD.parentHash),
+        getFieldEnd(layout, FIELD.parentHash),
+      );
       hashes.set(layout.number - 1, toHex(parent));
       if (layout.number > last) break;
     }

@@ -38,7 +38,8 @@ export async function listPendingRecords(vault: Vault, agreement: ChainAgreement
   for (let last = furthest; last !== undefined; ) {
     inOrder.unshift(last);
     const { start } = last.value;
-    last = start.number === 0 ? undefined : before.get(formatBlockRef({ number: start.number - 1, hash: start.parentHash }));
+    last =
+      start.number === 0 ? undefined : before.get(formatBlockRef({ number: start.number - 1, hash: start.parentHash }));
   }
   return inOrder;
 }
@@ -64,7 +65,9 @@ async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Prom
     if (sealed.get(from) === false) found.push(record);
   }
   const rankOwnSlotFirst = ({ value }: Document<ChainRecord>) => (value.slot === slot ? 0 : 1);
-  return found.toSorted((a, b) => a.value.start.number - b.value.start.number || rankOwnSlotFirst(a) - rankOwnSlotFirst(b));
+  return found.toSorted(
+    (a, b) => a.value.start.number - b.value.start.number || rankOwnSlotFirst(a) - rankOwnSlotFirst(b),
+  );
 }
 
 /** Returns the key to start listing at, to avoid listing a long history: older records precede the base block. */

@@ -22,7 +22,11 @@ export async function readSettings(vault: Vault, node: string): Promise<Document
 }
 
 /** The current settings: the newest version, or what the config says if there is none. */
-export async function readCurrentSettings(vault: Vault, node: string, initial: ChainSettings): Promise<CurrentSettings> {
+export async function readCurrentSettings(
+  vault: Vault,
+  node: string,
+  initial: ChainSettings,
+): Promise<CurrentSettings> {
   const stored = await readSettings(vault, node);
   const { enabled, timesADay } = stored?.value ?? initial;
   return { enabled, timesADay, since: stored?.value.at ?? null };

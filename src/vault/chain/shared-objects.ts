@@ -1,13 +1,16 @@
 import type { ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import type { DeliverableObject, DeliverableIndex, ManifestUnit } from '../../core/members/verify-receipts.ts';
+import type { DeliverableIndex, DeliverableObject, ManifestUnit } from '../../core/members/verify-receipts.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 as digestOf } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
-import { getChainFileKey, FORMAT_KEY, getSignatureKey } from '../layout.ts';
+import { FORMAT_KEY, getChainFileKey, getSignatureKey } from '../layout.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
-export function toManifestUnit({ key, sha256, bytes, value }: Document<ChainManifest>, records: readonly ChainRecord[]): ManifestUnit {
+export function toManifestUnit(
+  { key, sha256, bytes, value }: Document<ChainManifest>,
+  records: readonly ChainRecord[],
+): ManifestUnit {
   const { node, seq, sealedAt, head, agreement } = value;
   const toListedDocument = (at: string, digest: Sha256): DeliverableObject => {
     return { key: at, sha256: digest, size: undefined, kind: 'document' };

@@ -1,10 +1,13 @@
 import type { ChainRecord } from '../../core/chain/chain.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { VerifiedRange } from '../../protocols/ethereum/export-range.ts';
 import { getChainFileKey } from '../layout.ts';
 
 /** Compares a record with the blocks in its file. The blocks themselves are verified separately. */
-export function verifyRecordAgainstBlocks({ node, file, start, end, transactions }: ChainRecord, blocks: VerifiedRange): Finding[] {
+export function verifyRecordAgainstBlocks(
+  { node, file, start, end, transactions }: ChainRecord,
+  blocks: VerifiedRange,
+): Finding[] {
   const compared: readonly (readonly [what: string, said: string | number, is: string | number])[] = [
     [`hash of block ${start.number}`, start.hash, blocks.start.hash],
     [`parent of block ${start.number}`, start.parentHash, blocks.start.parentHash],

@@ -7,7 +7,7 @@ import {
   hasBftBlocks,
 } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -57,7 +57,8 @@ export function verifyRecordEvidence(
   return errors.map((error) => createViolation('EVIDENCE_WRONG', key, `${key}: ${error}`));
 }
 
-const isSameEvidence = (a: Evidence, b: Evidence): boolean => Buffer.compare(toCanonicalBytes(a), toCanonicalBytes(b)) === 0;
+const isSameEvidence = (a: Evidence, b: Evidence): boolean =>
+  Buffer.compare(toCanonicalBytes(a), toCanonicalBytes(b)) === 0;
 
 /** Checks that each validator answered once, and that enough answers name the agreed block. */
 function findEvidenceErrors({ end, answers, rule }: Evidence): string[] {
@@ -77,7 +78,11 @@ function findEvidenceErrors({ end, answers, rule }: Evidence): string[] {
 }
 
 /** Notes validators that the previous agreement queried and this one does not. Only the config lists validators. */
-export function noteOmittedValidators(about: string, before: ChainAgreement | undefined, now: ChainAgreement): Finding[] {
+export function noteOmittedValidators(
+  about: string,
+  before: ChainAgreement | undefined,
+  now: ChainAgreement,
+): Finding[] {
   const names = new Set(now.evidence.answers.map(({ validator }) => validator));
   const gone = new Set(before?.evidence.answers.map(({ validator }) => validator).filter((name) => !names.has(name)));
   if (gone.size === 0) return [];

@@ -2,28 +2,28 @@ import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } f
 import type { KnownLog } from '../../core/checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
-import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { Seal } from '../../core/seen.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
 import { listNumbersToVerify } from '../numbered.ts';
+import type { Trust } from '../trust.ts';
+import { findUncitedObjects } from '../uncited.ts';
 import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
 import {
+  indexSlots,
   type Known,
   readOrAddFinding,
   type VerifyContext,
-  verifyNumberingStart,
   verifyManifest,
   verifyManifestLink,
-  indexSlots,
+  verifyNumberingStart,
 } from '../verify-log.ts';
-import { verifySize, listObjectSizes } from '../verify-size.ts';
-import { mapConcurrent } from '../concurrency.ts';
-import type { Trust } from '../trust.ts';
-import { findUncitedObjects } from '../uncited.ts';
+import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { HISTORY } from './history.ts';
-import { noteOmittedValidators, noteReplacedBlocks, verifyAgreement, verifyRecordEvidence } from './verify-evidence.ts';
 import { fillObjectSizes, toManifestUnit } from './shared-objects.ts';
+import { noteOmittedValidators, noteReplacedBlocks, verifyAgreement, verifyRecordEvidence } from './verify-evidence.ts';
 
 interface HistoryOptions extends BytesOptions {
   readonly network: string | undefined;
@@ -122,7 +122,10 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       ),
     );
     findings.push(
-      ...verifyBlockContinuity(HISTORY.getKey(node, seq), canonical, applied.changedFrom, { from: known.head, to: value.head }),
+      ...verifyBlockContinuity(HISTORY.getKey(node, seq), canonical, applied.changedFrom, {
+        from: known.head,
+        to: value.head,
+      }),
     );
     manifests.push({ seq: Seq.parse(seq), sha256, slot: value.slot, head: value.head, ...countFiles() });
   }
@@ -148,7 +151,10 @@ async function readManifestWithRecords(context: VerifyContext, seq: number) {
   if (value === undefined) return { ...link, records: [], agreement: { agreement: undefined, findings: [] } };
   const readRecord = async ({ key }: ChainManifest['records'][number]): Promise<ReadRecord> => {
     const findings: Finding[] = [];
-    return { record: await readOrAddFinding(findings, key, () => readDocument(context.vault, key, ChainRecord)), findings };
+    return {
+      record: await readOrAddFinding(findings, key, () => readDocument(context.vault, key, ChainRecord)),
+      findings,
+    };
   };
   const records = await mapConcurrent(value.records, readRecord);
   return { ...link, records, agreement: await verifyAgreement(context.vault, value) };
@@ -168,7 +174,8 @@ function applyManifestRecords(
   for (const { key, sha256 } of value.orphaned) {
     const entry = knownRecords.get(sha256);
     const at = entry === undefined ? -1 : canonical.lastIndexOf(entry);
-    if (entry === undefined) findings.push(createViolation('RECORD_UNKNOWN', key, `${key} was removed, but never added`));
+    if (entry === undefined)
+      findings.push(createViolation('RECORD_UNKNOWN', key, `${key} was removed, but never added`));
     if (at === -1) continue;
     canonical.splice(at, 1);
     changedFrom = Math.min(changedFrom, at);
@@ -260,8 +267,16 @@ async function verifyChainFiles(
  * Tells a member that takes no chain files how to leave them out. Each file is still reported as missing, because
  * somebody may have deleted them all.
  */
-function noteNoChainFiles(node: string, knownRecords: readonly RecordEntry[], sizes: ReadonlyMap<string, number>): Finding[] {
-  if (knownRecords.length === 0 || knownRecords.some(({ record }) => sizes.has(getChainFileKey(node, record.value.file.name)))) return [];
+function noteNoChainFiles(
+  node: string,
+  knownRecords: readonly RecordEntry[],
+  sizes: ReadonlyMap<string, number>,
+): Finding[] {
+  if (
+    knownRecords.length === 0 ||
+    knownRecords.some(({ record }) => sizes.has(getChainFileKey(node, record.value.file.name)))
+  )
+    return [];
   const text = `no chain file of ${node} is here. If this copy takes no chain files, run \`verify --no-chain-files\``;
   return [{ level: 'note', code: 'NO_CHAIN_FILES', about: getChainPrefix(node), text }];
 }

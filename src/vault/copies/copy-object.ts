@@ -82,7 +82,11 @@ async function transferObject(
 }
 
 /** Compares both copies of an object. Throws `CopiesDiffer`. Adds the key to `damaged` if `from` is damaged. */
-export async function assertCopiesMatch({ from, to, damaged }: CopyContext, key: string, sha256?: string): Promise<void> {
+export async function assertCopiesMatch(
+  { from, to, damaged }: CopyContext,
+  key: string,
+  sha256?: string,
+): Promise<void> {
   const ours = await hashObject(from, key);
   if (sha256 !== undefined && ours !== sha256) damaged.add(key);
   else if (ours !== (await hashObject(to, key))) throw new CopiesDiffer(key, from, to);

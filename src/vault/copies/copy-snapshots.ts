@@ -1,24 +1,24 @@
 import { formatSetId } from '../../core/names.ts';
 import type { Clock, Journal } from '../../core/ports.ts';
 import {
-  getCopyRequestTime,
+  assertCopyLagWithinLimit,
+  assertCopyMatchesOrder,
+  assertCopyNotStuck,
+  assertCopyQuotaAvailable,
+  assertSourceMatchesReference,
   type CopyOrder,
   type FoundSnapshot,
+  getCopyRequestTime,
   isSnapshotComplete,
-  type UncopiedSnapshot,
-  assertCopyMatchesOrder,
-  assertSourceMatchesReference,
-  assertCopyQuotaAvailable,
-  assertCopyLagWithinLimit,
-  assertCopyNotStuck,
   type SnapshotCopier,
   SnapshotNotCopied,
+  type UncopiedSnapshot,
 } from '../../core/snapshots/copies.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
+import { type PendingCopy, readPendingCopy, recordCopy } from './pending-copy.ts';
 import { recordProgress } from './seen-progress.ts';
-import { recordCopy, type PendingCopy, readPendingCopy } from './pending-copy.ts';
 
 export interface CopySnapshotsPorts {
   readonly vault: Vault;
@@ -70,7 +70,9 @@ export async function copySnapshots(
   const all = [...statuses.filter(({ is }) => is !== 'absent'), ...begun];
   for (const each of all) {
     if (each.is !== 'copied')
-      await collectSnapshotError(errors, each.wanted.missing, ports, async () => assertCopyNotOverdue(each.wanted, ports));
+      await collectSnapshotError(errors, each.wanted.missing, ports, async () =>
+        assertCopyNotOverdue(each.wanted, ports),
+      );
   }
   const countByStatus = (is: CopyStatus['is']) => all.filter((each) => each.is === is).length;
   const pauses = all.flatMap((each) => (each.is === 'going' ? [each.lookAgainSeconds] : []));
@@ -106,7 +108,9 @@ async function pollCopy(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): P
   const copy = await ports.copier.copy(wanted.order);
   if (copy === undefined) return { is: 'absent', wanted };
   assertCopyMatchesOrder(wanted.order, copy);
-  const isComplete = await withUnshareOnFailure(wanted.order, ports, async () => isSnapshotComplete(`copy ${wanted.order.id}`, copy.status));
+  const isComplete = await withUnshareOnFailure(wanted.order, ports, async () =>
+    isSnapshotComplete(`copy ${wanted.order.id}`, copy.status),
+  );
   if (!isComplete) return trackCopyProgress(wanted, copy, ports);
   // Unshare before writing the copy's document: once that exists, this snapshot is never polled again.
   if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
@@ -115,7 +119,11 @@ async function pollCopy(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): P
 }
 
 /** Runs `action`, and stops sharing the source snapshot if the copy fails. */
-async function withUnshareOnFailure<T>(order: CopyOrder, { copier }: CopySnapshotsPorts, action: () => Promise<T>): Promise<T> {
+async function withUnshareOnFailure<T>(
+  order: CopyOrder,
+  { copier }: CopySnapshotsPorts,
+  action: () => Promise<T>,
+): Promise<T> {
   try {
     return await action();
   } catch (error) {
@@ -124,7 +132,11 @@ async function withUnshareOnFailure<T>(order: CopyOrder, { copier }: CopySnapsho
   }
 }
 
-async function trackCopyProgress(wanted: PendingCopy, copy: FoundSnapshot, { vault, clock, journal }: CopySnapshotsPorts) {
+async function trackCopyProgress(
+  wanted: PendingCopy,
+  copy: FoundSnapshot,
+  { vault, clock, journal }: CopySnapshotsPorts,
+) {
   const { node, seq, component } = wanted.missing;
   const now = clock.now();
   const asked = getCopyRequestTime(copy)?.getTime() ?? now.getTime();
@@ -158,7 +170,9 @@ async function startMissingCopies(
     }
     quotas ??= await ports.copier.quotas();
     const room = quotas;
-    const status = await collectSnapshotError(errors, wanted.missing, ports, () => startCopy(wanted, made, room, ports));
+    const status = await collectSnapshotError(errors, wanted.missing, ports, () =>
+      startCopy(wanted, made, room, ports),
+    );
     if (status !== undefined) begun.push(status);
   }
   return begun;
@@ -187,7 +201,10 @@ async function startCopy(
   return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
 }
 
-async function requireSourceSnapshot({ order, reference }: PendingCopy, copier: SnapshotCopier): Promise<FoundSnapshot> {
+async function requireSourceSnapshot(
+  { order, reference }: PendingCopy,
+  copier: SnapshotCopier,
+): Promise<FoundSnapshot> {
   const { id } = order.source;
   if (reference.kmsKey === null) {
     throw new SnapshotNotCopied(
@@ -207,5 +224,9 @@ async function requireSourceSnapshot({ order, reference }: PendingCopy, copier: 
 }
 
 async function assertCopyNotOverdue({ missing, sealedAt }: PendingCopy, { clock }: CopySnapshotsPorts): Promise<void> {
-  assertCopyLagWithinLimit(`${missing.component} of set ${formatSetId(missing.node, missing.seq)}`, sealedAt, clock.now());
+  assertCopyLagWithinLimit(
+    `${missing.component} of set ${formatSetId(missing.node, missing.seq)}`,
+    sealedAt,
+    clock.now(),
+  );
 }

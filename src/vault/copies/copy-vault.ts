@@ -2,15 +2,15 @@ import pLimit from 'p-limit';
 import type { Tombstone } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { type Document, NotADocument } from '../documents.ts';
-import { getChainManifestsPrefix, FORMAT_KEY, getManifestKey, parseKeyNumber, getTombstoneKey } from '../layout.ts';
+import { FORMAT_KEY, getChainManifestsPrefix, getManifestKey, getTombstoneKey, parseKeyNumber } from '../layout.ts';
 import { listManifestSeqs, listVaultNodes, readManifest, readTombstone, type StoredManifest } from '../manifests.ts';
 import {
+  assertCopiesMatch,
   CopiesDiffer,
-  CopyRefused,
   type CopyContext,
+  CopyRefused,
   copyDocument,
   copyObject,
-  assertCopiesMatch,
   type LargeCopy,
 } from './copy-object.ts';
 
@@ -85,7 +85,11 @@ async function readNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
 }
 
 /** Resolves to the document, or adds its key to `damaged` and resolves to undefined. */
-async function readOrMarkDamaged<T>(damaged: Set<string>, key: string, reading: Promise<T | undefined>): Promise<T | undefined> {
+async function readOrMarkDamaged<T>(
+  damaged: Set<string>,
+  key: string,
+  reading: Promise<T | undefined>,
+): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {
@@ -123,7 +127,8 @@ function listCitedObjects({ manifest, tombstone }: SealedSet): (readonly [key: s
 async function listChainManifestKeys(from: Vault): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
   for (const node of await listVaultNodes(from, 'chain')) {
-    for await (const { key } of from.list(getChainManifestsPrefix(node))) if (parseKeyNumber(key) !== undefined) keys.add(key);
+    for await (const { key } of from.list(getChainManifestsPrefix(node)))
+      if (parseKeyNumber(key) !== undefined) keys.add(key);
   }
   return keys;
 }
@@ -188,8 +193,10 @@ interface Pair {
 
 /** Merges the listings of both vaults by key, in constant memory. */
 async function* mergeListings({ from, to }: CopyContext): AsyncGenerator<Pair> {
-  const [left, right] = [from.list('')[Symbol.asyncIterator](), to.list('')[Symbol.asyncIterator]()];
-  let [ours, theirs] = [await readNextObject(left), await readNextObject(right)];
+  const left = from.list('')[Symbol.asyncIterator]();
+  const right = to.list('')[Symbol.asyncIterator]();
+  let ours = await readNextObject(left);
+  let theirs = await readNextObject(right);
   for (;;) {
     const [key] = [ours, theirs].flatMap((object) => (object === undefined ? [] : [object.key])).sort();
     if (key === undefined) return;

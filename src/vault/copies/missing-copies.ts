@@ -11,7 +11,8 @@ import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts'
  */
 export async function listMissingCopies(from: Vault, to: Vault, limit: number): Promise<UncopiedSnapshot[]> {
   const missing: UncopiedSnapshot[] = [];
-  for (const node of await listVaultNodes(from)) missing.push(...(await listMissingNodeCopies(from, to, node, limit - missing.length)));
+  for (const node of await listVaultNodes(from))
+    missing.push(...(await listMissingNodeCopies(from, to, node, limit - missing.length)));
   return missing;
 }
 

@@ -1,13 +1,13 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
-  getCopyRequestTime,
-  type CopyOrder,
   buildCopyOrder,
+  type CopyOrder,
   type FoundSnapshot,
-  type UncopiedSnapshot,
+  getCopyRequestTime,
   SnapshotCopy,
   SnapshotNotCopied,
+  type UncopiedSnapshot,
 } from '../../core/snapshots/copies.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';

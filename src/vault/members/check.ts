@@ -1,15 +1,15 @@
 import pLimit from 'p-limit';
-import { type Destination, toMemberFault, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
+import { type Destination, MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import {
-  isSuspendedForMissingDisk,
   isCheckDue,
   isDeliveryDue,
+  isSuspendedForMissingDisk,
   type Member,
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
 import { Instant } from '../../core/names.ts';
-import { updateMember, type RegistryPorts } from './members.ts';
+import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
   readonly destinationOf: (member: Member) => Destination;

@@ -1,12 +1,23 @@
 import pLimit from 'p-limit';
-import { type DeliveryTotals, type Destination, toMemberFault, isSubscribedToChain } from '../../core/members/delivery.ts';
-import { isDeliveryDue, isServed, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
+import {
+  type DeliveryTotals,
+  type Destination,
+  isSubscribedToChain,
+  toMemberFault,
+} from '../../core/members/delivery.ts';
+import {
+  isDeliveryDue,
+  isServed,
+  type Member,
+  MemberActRefused,
+  type MemberFault,
+} from '../../core/members/members.ts';
 import { getChainManifestKey } from '../layout.ts';
 import { listVaultNodes } from '../manifests.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
 import { MemberShare, type SharePorts } from './member-share.ts';
-import { updateMember, type RegistryPorts, readMember } from './members.ts';
+import { type RegistryPorts, readMember, updateMember } from './members.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
 
@@ -80,7 +91,12 @@ export async function deliverAll(
 }
 
 /** Delivers to one member, using its registry state at `asOf`. Never rejects. */
-async function deliverToMember(ports: DeliverPorts, member: Member, asOf: Date, options: DeliverOptions): Promise<Delivery> {
+async function deliverToMember(
+  ports: DeliverPorts,
+  member: Member,
+  asOf: Date,
+  options: DeliverOptions,
+): Promise<Delivery> {
   try {
     if (!(options.now === true ? isServed(member) : isDeliveryDue(member, asOf)))
       return { end: await buildSkippedResult(ports, member), failures: [] };

@@ -9,7 +9,14 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
 import { InvalidKey } from '../keys.ts';
-import { getChainFileKey, parseEndorsementKey, FORMAT_KEY, parseKeyNumber, getPublicKeyKey, getSignatureKey } from '../layout.ts';
+import {
+  FORMAT_KEY,
+  getChainFileKey,
+  getPublicKeyKey,
+  getSignatureKey,
+  parseEndorsementKey,
+  parseKeyNumber,
+} from '../layout.ts';
 import { readSealedManifest, readSealedWithSignature } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
 
@@ -83,7 +90,11 @@ export async function* readDeliveryUnits(
 /**
  * Rejects if the vault no longer has the manifest that the member got, as after restoring an older or another vault.
  */
-export async function assertManifestUnchanged(vault: Vault, node: string, there: Pick<Cursor, 'seq' | 'sha256'>): Promise<void> {
+export async function assertManifestUnchanged(
+  vault: Vault,
+  node: string,
+  there: Pick<Cursor, 'seq' | 'sha256'>,
+): Promise<void> {
   if ((await readSealedManifest(vault, HISTORY, node, there.seq))?.sha256 !== there.sha256) {
     throw createDamagedError(HISTORY.getKey(node, there.seq));
   }
@@ -160,7 +171,8 @@ export async function* readTrustItems(vault: Vault): AsyncGenerator<Deliverable>
     if (bytes === undefined) continue;
     // Check the content before sending: a file name can be wrong, and a leaked private key cannot be recalled.
     const isPublic = fingerprint === undefined || matchesKeyFingerprint(fingerprint, bytes);
-    if (!isPublic || (endorsement !== undefined && !(await isValidEndorsement(vault, endorsement, bytes)))) throw createDamagedError(key);
+    if (!isPublic || (endorsement !== undefined && !(await isValidEndorsement(vault, endorsement, bytes))))
+      throw createDamagedError(key);
     yield toDocumentItem(key, bytes);
   }
 }
@@ -170,7 +182,8 @@ async function isValidEndorsement(
   of: { fingerprint: string; by: string },
   signature: Uint8Array,
 ): Promise<boolean> {
-  const [key, by] = [await vault.get(getPublicKeyKey(of.fingerprint)), await vault.get(getPublicKeyKey(of.by))];
+  const key = await vault.get(getPublicKeyKey(of.fingerprint));
+  const by = await vault.get(getPublicKeyKey(of.by));
   if (key === undefined || by === undefined || !matchesKeyFingerprint(of.by, by)) return false;
   return verifySignature(Buffer.from(by).toString(), key, signature);
 }
@@ -189,7 +202,10 @@ async function readCitedRecord(vault: Vault, { key, sha256: digest }: { key: str
   throw createDamagedError(key);
 }
 
-async function readVerifiedBytes(vault: Vault, { key, sha256: digest }: { key: string; sha256: string }): Promise<Uint8Array> {
+async function readVerifiedBytes(
+  vault: Vault,
+  { key, sha256: digest }: { key: string; sha256: string },
+): Promise<Uint8Array> {
   const bytes = await vault.get(key);
   if (bytes !== undefined && sha256(bytes) === digest) return bytes;
   throw createDamagedError(key);

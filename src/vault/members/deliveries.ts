@@ -1,14 +1,14 @@
 import pLimit from 'p-limit';
 import {
+  addDeliveryTotals,
   type Cursor,
   type Delivered,
   DeliveryReceipt,
   type DeliveryTotals,
   getFilesReach,
-  mergeChainCursors,
   isReached,
+  mergeChainCursors,
   NOTHING_DELIVERED,
-  addDeliveryTotals,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { Instant, Seq } from '../../core/names.ts';
@@ -16,17 +16,17 @@ import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { getDeliveryKey, FORMAT_KEY } from '../layout.ts';
+import { FORMAT_KEY, getDeliveryKey } from '../layout.ts';
 import { publishKey } from '../trust.ts';
 import {
   assertCitesPrevious,
   createMissingDocumentError,
+  createSignerKeyCache,
   findNewestDocumentSeq,
   RECEIPTS,
   readSignedDocument,
-  type SignedDocument,
   requireSignedDocument,
-  createSignerKeyCache,
+  type SignedDocument,
 } from './documents.ts';
 
 /** What a member's receipts say about its current destination. */
@@ -64,8 +64,11 @@ async function* readReceiptsBackwards(
   let newer: SignedReceipt | undefined;
   for (let seq = newest; seq > 0; seq -= concurrency) {
     const seqs = Array.from({ length: Math.min(concurrency, seq) }, (_, n) => seq - n);
-    for (const receipt of await Promise.all(seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)))) {
-      if (receipt === undefined) throw createMissingDocumentError(getDeliveryKey(member, newer === undefined ? seq : newer.value.seq - 1));
+    for (const receipt of await Promise.all(
+      seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)),
+    )) {
+      if (receipt === undefined)
+        throw createMissingDocumentError(getDeliveryKey(member, newer === undefined ? seq : newer.value.seq - 1));
       if (newer !== undefined) assertCitesPrevious(receipt, newer);
       newer = receipt;
       if (receipt.value.seq === 1) assertCitesPrevious(undefined, receipt);
@@ -94,7 +97,12 @@ export const hashDestinationUrl = (url: string): string => sha256(Buffer.from(ur
 
 /** Whether any receipt, from any registration, names this destination. Rejects with `NotADocument`. */
 export async function hasReceiptForDestination(vault: Vault, member: string, url: string): Promise<boolean> {
-  for await (const { value } of readReceiptsBackwards(vault, member, await findNewestDocumentSeq(vault, RECEIPTS, member), READ_AHEAD))
+  for await (const { value } of readReceiptsBackwards(
+    vault,
+    member,
+    await findNewestDocumentSeq(vault, RECEIPTS, member),
+    READ_AHEAD,
+  ))
     if (value.destination === url) return true;
   return false;
 }

@@ -6,11 +6,17 @@ import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
-import { getChainManifestKey, type DestinationMarker, getDestinationMarkerKey } from '../layout.ts';
+import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { listVaultNodes } from '../manifests.ts';
-import { type DeliveryUnit, isDamage, assertManifestUnchanged, readTrustItems, readDeliveryUnits } from './deliverables.ts';
-import { hasReceiptForDestination, hashDestinationUrl } from './deliveries.ts';
+import {
+  assertManifestUnchanged,
+  type DeliveryUnit,
+  isDamage,
+  readDeliveryUnits,
+  readTrustItems,
+} from './deliverables.ts';
+import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
 import type { MemberShare } from './member-share.ts';
 import { findNewerCopy } from './newer-copy.ts';
 
@@ -54,7 +60,13 @@ export async function deliverChains(ports: WalkPorts, share: MemberShare, bounds
       if (!isDamage(error)) throw error;
       damages.push(error);
     });
-  const walking: Walk = { ...ports, share, isFull, trusted: new Set(), concurrency: bounds.concurrency ?? FILE_CONCURRENCY };
+  const walking: Walk = {
+    ...ports,
+    share,
+    isFull,
+    trusted: new Set(),
+    concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
+  };
   await collectDamage(share.isNew ? stopIfForeignHistory(walking) : stopIfNewerCopy(walking));
   await collectDamage(sendTrustItems(walking));
   // With damaged keys, members could verify nothing.
@@ -73,7 +85,9 @@ async function stopIfForeignHistory({ vault, share }: Walk): Promise<void> {
   // This also finds out whether the store answers at all.
   const reads = await share.mayRead();
   if (!share.isActive) return;
-  const fault = reads ? await detectForeignHistoryByReading(vault, share) : await detectForeignHistoryByWriting(vault, share);
+  const fault = reads
+    ? await detectForeignHistoryByReading(vault, share)
+    : await detectForeignHistoryByWriting(vault, share);
   if (fault !== undefined && share.isActive) share.stopWithFault(fault);
 }
 
@@ -108,7 +122,8 @@ async function detectForeignHistoryByReading(vault: Vault, share: MemberShare): 
 async function detectForeignHistoryByWriting(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
   const { url, member } = share;
   if (await hasReceiptForDestination(vault, member.member, url)) return undefined;
-  const getMarkerKey = (what: DestinationMarker) => getDestinationMarkerKey(member.member, hashDestinationUrl(url), what);
+  const getMarkerKey = (what: DestinationMarker) =>
+    getDestinationMarkerKey(member.member, hashDestinationUrl(url), what);
   const writeMarker = (what: DestinationMarker) => vault.putOnce(getMarkerKey(what), Buffer.from('{}'));
   const isFirst = await writeMarker('begun');
   const wasOther = !isFirst && (await vault.stat(getMarkerKey('other'))) !== undefined;
@@ -151,7 +166,8 @@ async function deliverChain(walking: Walk, node: string): Promise<void> {
     if (first !== undefined) await closeUnit(walking, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
-    const [cursor, reach] = [share.cursors[node], share.getReach(node)];
+    const cursor = share.cursors[node];
+    const reach = share.getReach(node);
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
     if (cursor !== undefined && cursor.seq !== reach?.seq) await assertManifestUnchanged(vault, node, cursor);
     for await (const unit of readDeliveryUnits(vault, node, reach)) {

@@ -4,7 +4,14 @@ import { ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
-import { getDeliveriesPrefix, getDeliveryKey, getProofKey, getProofsPrefix, getPublicKeyKey, getSignatureKey } from '../layout.ts';
+import {
+  getDeliveriesPrefix,
+  getDeliveryKey,
+  getProofKey,
+  getProofsPrefix,
+  getPublicKeyKey,
+  getSignatureKey,
+} from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
@@ -30,8 +37,11 @@ export const RECEIPTS: DocumentKind<DeliveryReceipt> = {
 export const PROOFS: DocumentKind<ReadBack> = { schema: ReadBack, getPrefix: getProofsPrefix, getKey: getProofKey };
 
 /** Number of a member's newest document of a kind, for any destination; 0 if there is none. */
-export const findNewestDocumentSeq = <T extends MemberDocument>(vault: Vault, { getPrefix, getKey }: DocumentKind<T>, member: string) =>
-  findNewestNumber(vault, { prefix: getPrefix(member), keyOf: (n) => getKey(member, n) });
+export const findNewestDocumentSeq = <T extends MemberDocument>(
+  vault: Vault,
+  { getPrefix, getKey }: DocumentKind<T>,
+  member: string,
+) => findNewestNumber(vault, { prefix: getPrefix(member), keyOf: (n) => getKey(member, n) });
 
 /** A document whose `signature` has been verified. */
 export interface SignedDocument<T> extends Document<T> {
@@ -75,8 +85,10 @@ export async function readSignedDocument<T extends MemberDocument>(
   }
   const [signature, pem] = await Promise.all([vault.get(getSignatureKey(key, sha256)), signers(value.signer)]);
   if (signature === undefined) throw createDocumentError(`${key} has changed since it was signed`);
-  if (pem === undefined) throw createDocumentError(`${key} is signed by ${value.signer}, whose key is not in the vault`);
-  if (!verifySignature(pem, bytes, signature)) throw createDocumentError(`the signature of ${key} does not match its bytes`);
+  if (pem === undefined)
+    throw createDocumentError(`${key} is signed by ${value.signer}, whose key is not in the vault`);
+  if (!verifySignature(pem, bytes, signature))
+    throw createDocumentError(`the signature of ${key} does not match its bytes`);
   return { ...document, signature };
 }
 
@@ -105,12 +117,16 @@ export async function* readSignedDocuments<T extends MemberDocument>(
 }
 
 /** Throws `NotADocument` unless `newer` cites `older`. `older` is undefined if `newer` is the first. */
-export function assertCitesPrevious(older: { readonly sha256: string } | undefined, newer: Document<MemberDocument>): void {
+export function assertCitesPrevious(
+  older: { readonly sha256: string } | undefined,
+  newer: Document<MemberDocument>,
+): void {
   if (newer.value.previous === (older?.sha256 ?? null)) return;
   throw createDocumentError(`${newer.key} does not cite the document before it`);
 }
 
-export const createMissingDocumentError = (key: string): NotADocument => createDocumentError(`${key} is missing, but newer ones exist`);
+export const createMissingDocumentError = (key: string): NotADocument =>
+  createDocumentError(`${key} is missing, but newer ones exist`);
 
 const createDocumentError = (what: string): NotADocument =>
   new NotADocument(what, 'Compare the object with another copy of the vault.');

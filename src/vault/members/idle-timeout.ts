@@ -73,7 +73,8 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
   };
   const call = async <T>(work: (timeoutSignal: AbortSignal, pending: Call) => Promise<T>): Promise<T> => {
     if (stuck.size > 0) throw createIdleTimeoutError(url);
-    const [end, timeout] = [new AbortController(), new AbortController()];
+    const end = new AbortController();
+    const timeout = new AbortController();
     const pending = { waitingSince: timer.now() };
     const answer = work(timeout.signal, pending);
     const answered = answer.then(() => false).catch(() => false);
@@ -89,7 +90,11 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
     timeout.abort(error);
     throw error;
   };
-  async function* trackUpload(bytes: AsyncIterable<Uint8Array>, pending: Call, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async function* trackUpload(
+    bytes: AsyncIterable<Uint8Array>,
+    pending: Call,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
     pending.waitingSince = Infinity;
     try {
       for await (const chunk of withAbortSignal(bytes, signal)) {

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
 import {
   type Cursor,
+  createChangedObjectError,
   type Deliverable,
   type Delivered,
   type DeliveryTotals,
   type Destination,
-  mergeChainCursors,
+  getMemberReach,
+  isSubscribedToChain,
+  MAX_OBJECTS_PER_RECEIPT,
   MemberRefused,
   MemberUnavailable,
-  MAX_OBJECTS_PER_RECEIPT,
-  createChangedObjectError,
+  mergeChainCursors,
   type Reach,
-  getMemberReach,
   type Stored,
-  isSubscribedToChain,
   wantsChainFiles,
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
@@ -225,7 +225,8 @@ export class MemberShare {
   /** Stores the seals of a unit if the member has everything else of it. Does not wait: see `closed`. */
   closeUnit({ node, cursor, items }: DeliveryUnit): void {
     const seal = async (): Promise<void> => {
-      const hasMissingItems = (isSeal: boolean) => items.some((item) => (item.kind === 'seal') === isSeal && this.isMissing(item));
+      const hasMissingItems = (isSeal: boolean) =>
+        items.some((item) => (item.kind === 'seal') === isSeal && this.isMissing(item));
       if ((this.getReach(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
       for (const item of items.filter(({ kind }) => kind === 'seal')) await this.put(item);
       if (!this.isActive || hasMissingItems(true)) return;

@@ -142,7 +142,8 @@ export async function registerDestination(
     if (Date.parse(at) <= dayAgo) break;
     if (what === 'register') registered += 1;
   }
-  if (registered >= MAX_REGISTRATIONS_PER_DAY) throw createRateLimitError(`${id} was registered ${registered} times within a day`);
+  if (registered >= MAX_REGISTRATIONS_PER_DAY)
+    throw createRateLimitError(`${id} was registered ${registered} times within a day`);
   return (await updateMember(ports, id, { what: 'register', destination })).value;
 }
 
@@ -155,7 +156,11 @@ export async function wasChangedByOthers({ vault, by }: Pick<RegistryPorts, 'vau
   return false;
 }
 
-async function* readVersionsNewestFirst(vault: Vault, id: string, newest: Document<Member> | undefined): AsyncGenerator<Member> {
+async function* readVersionsNewestFirst(
+  vault: Vault,
+  id: string,
+  newest: Document<Member> | undefined,
+): AsyncGenerator<Member> {
   for (let version = newest; version !== undefined; ) {
     yield version.value;
     const { n } = version.value;
@@ -171,7 +176,8 @@ const hasDestination = ({ destination: there }: Member, meant: MemberDestination
 /** Rejects with `TooManyActs` if a member was changed too often within a day. */
 export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id: string): Promise<void> {
   const n = (await readMember(vault, id))?.value.n ?? 0;
-  const then = n < MAX_VERSIONS_PER_DAY ? undefined : await readVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
+  const then =
+    n < MAX_VERSIONS_PER_DAY ? undefined : await readVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
   if (then === undefined || Date.parse(then.value.at) <= clock.now().getTime() - DAY_MS) return;
   throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);
 }

@@ -1,6 +1,6 @@
-import { toMemberFault, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
+import { MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
 import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
-import { allowsReadBack, isReadBackDue, findNextReadBackPosition } from '../../core/members/read-back.ts';
+import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '../../core/members/read-back.ts';
 import { type CheckPorts, checkMember } from './check.ts';
 import type { ReceiptPorts } from './deliveries.ts';
 import { updateMember } from './members.ts';
@@ -31,7 +31,8 @@ const IDLE: ReadBackEnd = { outcome: 'idle', objects: 0, bytes: 0 };
  */
 export async function readBackMember(ports: ReadBackPorts, member: Member, bounds: ReadBounds): Promise<ReadBackEnd> {
   const destination = ports.destinationOf(member);
-  if (!allowsReadBack(member) || !isDeliveryDue(member, ports.clock.now()) || destination.read === undefined) return IDLE;
+  if (!allowsReadBack(member) || !isDeliveryDue(member, ports.clock.now()) || destination.read === undefined)
+    return IDLE;
   let backs = await loadReadBacks(ports.vault, member);
   if (!isReadBackDue(backs.newest, ports.clock.now())) return IDLE;
   const sum = { objects: 0, bytes: 0 };

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import {
+  createMissingAtMemberFault,
+  createTamperedFault,
   type Delivered,
   type Destination,
   MemberRefused,
-  createMissingAtMemberFault,
-  createTamperedFault,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
@@ -139,7 +139,11 @@ export class ReadsTakenBack extends Error {
   override readonly name = 'ReadsTakenBack';
 }
 
-async function verifyMemberObject(destination: Destination, { key, size, sha256: digest }: Due, signal: AbortSignal): Promise<void> {
+async function verifyMemberObject(
+  destination: Destination,
+  { key, size, sha256: digest }: Due,
+  signal: AbortSignal,
+): Promise<void> {
   const chunks = await destination.read?.(key, signal);
   if (chunks === undefined) {
     if ((await destination.mayRead?.(signal)) !== true) throw new ReadsTakenBack();
@@ -153,5 +157,6 @@ async function verifyMemberObject(destination: Destination, { key, size, sha256:
     if (length > size) break;
     hash.update(chunk);
   }
-  if (length !== size || hash.digest('hex') !== digest) throw new MemberRefused(createTamperedFault(destination.url, key));
+  if (length !== size || hash.digest('hex') !== digest)
+    throw new MemberRefused(createTamperedFault(destination.url, key));
 }

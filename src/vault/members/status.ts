@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { type DeliveryTotals, type Reach, getMemberReach, isSubscribedToChain } from '../../core/members/delivery.ts';
+import { type DeliveryTotals, getMemberReach, isSubscribedToChain, type Reach } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -47,7 +47,10 @@ const RATE_SAMPLE_RECEIPTS = 20;
 export type ChainHeads = ReadonlyMap<string, Document<ChainManifest> | undefined>;
 
 /** `onDamage` is called for a damaged chain, which is then left out. Without it, rejects with the damage. */
-export async function readChainHeads(vault: Vault, onDamage?: (node: string, error: unknown) => void): Promise<ChainHeads> {
+export async function readChainHeads(
+  vault: Vault,
+  onDamage?: (node: string, error: unknown) => void,
+): Promise<ChainHeads> {
   const heads = new Map<string, Document<ChainManifest> | undefined>();
   for (const node of await listVaultNodes(vault, 'chain')) {
     try {
@@ -127,7 +130,8 @@ async function inspectMembers<S>(
   members: readonly Member[],
   onDamage?: OnDamage,
 ): Promise<StatusList<S>> {
-  const [heads, limit] = [members.length === 0 ? new Map() : await readChainHeads(vault, onDamage), pLimit(STATUS_CONCURRENCY)];
+  const heads = members.length === 0 ? new Map() : await readChainHeads(vault, onDamage);
+  const limit = pLimit(STATUS_CONCURRENCY);
   const damaged: UnreadableMember[] = [];
   const inspectOrReport = (member: Member): Promise<S | undefined> =>
     inspect(vault, member, heads).catch((error: unknown) => {
@@ -166,7 +170,8 @@ async function measureBlocksPerSecond(vault: Vault, member: Member): Promise<num
     );
     points.push({ at: Date.parse(value.at), blocks });
   }
-  const [last, first] = [points[0], points.at(-1)];
+  const last = points[0];
+  const first = points.at(-1);
   if (last === undefined || first === undefined || last.at <= first.at || last.blocks <= first.blocks) return undefined;
   return ((last.blocks - first.blocks) * 1000) / (last.at - first.at);
 }

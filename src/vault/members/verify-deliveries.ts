@@ -1,20 +1,26 @@
 import pLimit from 'p-limit';
 import { type DeliveryReceipt, type DeliveryTotals, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import {
-  verifyReadBack,
-  verifyDeliveryReceipt,
-  type DeliverableIndex,
-  type ReceiptContext,
-  type ManifestUnit,
-} from '../../core/members/verify-receipts.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
-import { createFindingCollector, type Finding, type FindingCollector, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import {
+  type DeliverableIndex,
+  type ManifestUnit,
+  type ReceiptContext,
+  verifyDeliveryReceipt,
+  verifyReadBack,
+} from '../../core/members/verify-receipts.ts';
+import {
+  createFindingCollector,
+  createViolation,
+  type Finding,
+  type FindingCollector,
+  getFindingsStatus,
+} from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { listSharedObjects } from '../chain/shared-objects.ts';
-import type { Document } from '../documents.ts';
-import { getDeliveryKey, FORMAT_KEY, getDestinationMarkerKey, getProofKey } from '../layout.ts';
-import { listVaultNodes } from '../manifests.ts';
 import { mapConcurrent } from '../concurrency.ts';
+import type { Document } from '../documents.ts';
+import { FORMAT_KEY, getDeliveryKey, getDestinationMarkerKey, getProofKey } from '../layout.ts';
+import { listVaultNodes } from '../manifests.ts';
 import { hashDestinationUrl } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, RECEIPTS } from './documents.ts';
 import { type VerifyContext, verifyMemberDocuments } from './verify-documents.ts';
@@ -124,9 +130,11 @@ async function verifyDeliveryReceipts(
       const text = `${key} is of registration ${value.since}, but the one before it is of the later ${since}`;
       found.add([createViolation('LINK_BROKEN', key, text)]);
     }
-    if (value.since !== since) state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
+    if (value.since !== since)
+      state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
     found.add(verifyDestination(key, value, context.registry));
-    if (proofs === 0 && !destinations.has(value.destination)) found.add(await notePrefilledDestination(context.vault, document));
+    if (proofs === 0 && !destinations.has(value.destination))
+      found.add(await notePrefilledDestination(context.vault, document));
     destinations.add(value.destination);
     found.add(verifyDeliveryReceipt(key, value, state, context.shared));
     state = { ...state, before: value, known: true };
@@ -138,10 +146,14 @@ async function verifyDeliveryReceipts(
  * Every vault writes the format file first. If it already existed, another vault may have filled the destination. The
  * first release did not check for that; later releases write a marker when they do.
  */
-async function notePrefilledDestination(vault: Vault, { key: about, value }: Document<DeliveryReceipt>): Promise<Finding[]> {
+async function notePrefilledDestination(
+  vault: Vault,
+  { key: about, value }: Document<DeliveryReceipt>,
+): Promise<Finding[]> {
   const { member, delivered, destination } = value;
   if (!delivered.some(({ key, outcome }) => key === FORMAT_KEY && outcome === 'there')) return [];
-  if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined) return [];
+  if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined)
+    return [];
   const text = `${destination} had files before ${about}, and the member does not let us read: not checked whose history they are`;
   return [{ level: 'note', code: 'PLACE_UNCHECKED', about, text }];
 }

@@ -1,9 +1,9 @@
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { parseKeyNumber } from '../layout.ts';
-import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
 import type { Trust } from '../trust.ts';
+import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
 import type { DocumentKind, MemberDocument } from './documents.ts';
 
 /** A year has thousands of small documents. This hides the latency of a bucket, and needs little memory. */
@@ -35,7 +35,8 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     const key = getKey(member, seq);
     const findings: Finding[] = [];
     const document = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, schema));
-    if (document !== undefined) findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
+    if (document !== undefined)
+      findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
     else if (findings.length === 0)
       findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer ones exist`));
     return { document, findings };
@@ -49,7 +50,9 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
     for (const [n, { document, findings }] of page.entries()) {
       const cited = seq + n === 1 ? null : before?.sha256;
       if (document !== undefined && cited !== undefined && document.value.previous !== cited)
-        findings.push(createViolation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`));
+        findings.push(
+          createViolation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`),
+        );
       const foreign = document === undefined ? undefined : checkDocumentOwner(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);
       const own = foreign === undefined ? document : undefined;
@@ -57,7 +60,8 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
       before = own;
     }
     // A single stray document with a high number would cost many reads, so skip the gap before it.
-    if (page.every(({ document }) => document === undefined)) next = await findNextSeq(context.vault, kind, member, next);
+    if (page.every(({ document }) => document === undefined))
+      next = await findNextSeq(context.vault, kind, member, next);
   }
 }
 

@@ -3,14 +3,14 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
 import { Member } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { readDocument } from '../documents.ts';
 import { getMemberKey, getMembersPrefix } from '../layout.ts';
 import { listNumbersToVerify } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { mapConcurrent } from '../concurrency.ts';
 import { computeSelfDigest } from './members.ts';
 
 /** The versions of one member, by number, and what is wrong with them. */
@@ -55,7 +55,8 @@ export async function verifyRegistry(
 /** `before`: null if this is the first; undefined if the version before it cannot be read. */
 function verifyVersion({ key, value }: Document<Member>, before: Document<Member> | null | undefined): Finding[] {
   const findings: Finding[] = [];
-  if (computeSelfDigest(value) !== value.self) findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} was edited`));
+  if (computeSelfDigest(value) !== value.self)
+    findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} was edited`));
   if (before === undefined) return findings;
   if (value.previous !== (before?.sha256 ?? null)) {
     findings.push(createViolation('LINK_BROKEN', key, `${key} does not cite the version before it`));
@@ -98,7 +99,9 @@ export function verifyDestination(key: string, sent: Sent, { versions }: Verifie
   const { destination } = registered;
   const address = destination === null ? 'nothing' : getDestinationAddress(destination, network, member);
   if (isSameDestination(address, sent.destination)) return [];
-  return [createViolation('REGISTRY_WRONG', about, `${about} registers ${address}, but ${key} went to ${sent.destination}`)];
+  return [
+    createViolation('REGISTRY_WRONG', about, `${about} registers ${address}, but ${key} went to ${sent.destination}`),
+  ];
 }
 
 /** Receipts store a folder as a `file:` URL, and Node versions differ in which characters they escape. */

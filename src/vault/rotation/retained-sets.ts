@@ -2,10 +2,10 @@ import { formatSetId } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { listSetKmsKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getManifestKey, parseKeyNumber, getTombstonesPrefix } from '../layout.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { getManifestKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
 import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { mapConcurrent } from '../concurrency.ts';
 
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
 export interface RetainedSets {
@@ -26,7 +26,8 @@ export function createRetainedSetsReader(vault: Vault, clock: Clock): () => Prom
   let last: { readonly at: number; readonly kept: RetainedSets } | undefined;
   return async () => {
     const now = clock.now().getTime();
-    if (last === undefined || now - last.at >= CACHE_TTL_MS) last = { at: now, kept: await readRetainedSets(vault, keysBySet) };
+    if (last === undefined || now - last.at >= CACHE_TTL_MS)
+      last = { at: now, kept: await readRetainedSets(vault, keysBySet) };
     return last.kept;
   };
 }

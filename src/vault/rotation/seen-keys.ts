@@ -5,8 +5,8 @@ import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { claimVaultFormat } from '../format.ts';
 import { getLedgerKey, getSignatureKey } from '../layout.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { checkSigned, publishKey, type Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
@@ -31,7 +31,11 @@ export async function readSeenKeys(vault: Vault, trust: Trust, slotRef: SlotRef)
 }
 
 /** The newest trusted record of an earlier slot. */
-export async function findPreviousSeenKeys(vault: Vault, trust: Trust, { node, slot }: SlotRef): Promise<SeenKeys | undefined> {
+export async function findPreviousSeenKeys(
+  vault: Vault,
+  trust: Trust,
+  { node, slot }: SlotRef,
+): Promise<SeenKeys | undefined> {
   const earlier: Slot[] = [];
   for await (const { key } of vault.list(getSeenKeysPrefix(node))) {
     const found = Slot.safeParse(/\/([^/]+)\.json$/.exec(key)?.[1]);

@@ -1,15 +1,15 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { Instant, formatSetId } from '../../core/names.ts';
+import { formatSetId, Instant } from '../../core/names.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
   ABSENT_CONTENT,
   ABSENT_SUFFIX,
   type Absence,
   AbsentIdentities,
-  getIdentitiesState,
   buildAbsenceNotes,
   buildAbsenceReading,
+  getIdentitiesState,
 } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Captured } from '../../core/sets/receipts.ts';

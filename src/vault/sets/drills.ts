@@ -4,8 +4,8 @@ import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { checkSigned, publishKey, type Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record and stores it after the newest one. Resolves to its key. */
 export async function recordDrill(vault: Vault, signer: Signer, drill: Omit<DrillRecord, 'signer'>): Promise<string> {
@@ -28,7 +28,11 @@ export const readNewestDrill = async (vault: Vault, node: string, trust: Trust):
 const MAX_DRILLS_SEARCHED = 50;
 
 /** The newest drill that has restored something and passed, since only its times say how long a restore takes. */
-export async function findNewestPassedDrill(vault: Vault, node: string, trust: Trust): Promise<DrillRecord | undefined> {
+export async function findNewestPassedDrill(
+  vault: Vault,
+  node: string,
+  trust: Trust,
+): Promise<DrillRecord | undefined> {
   const newest = await findNewestDrillNumber(vault, node);
   for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
     const drill = await readDrill(vault, getDrillKey(node, n), trust);

@@ -2,12 +2,18 @@ import { Instant } from '../../core/names.ts';
 import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument, putDocument, readDocument } from '../documents.ts';
-import { getHeartbeatKey, parseKeyNumber, getTaskPrefix, getTaskResultKey } from '../layout.ts';
+import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout.ts';
 
 /** Writes heartbeat `n`. Rejects with `DumpTaskRivalled` if another task has written it. */
 export async function writeHeartbeat(vault: Vault, dump: DumpRef, n: number, now: Date, bytes: number): Promise<void> {
   const format = 'ledgerhold/dump-heartbeat/1';
-  const heartbeat: DumpHeartbeat = { format, ...pickAttemptFields(dump), n, at: Instant.parse(now.toISOString()), bytes };
+  const heartbeat: DumpHeartbeat = {
+    format,
+    ...pickAttemptFields(dump),
+    n,
+    at: Instant.parse(now.toISOString()),
+    bytes,
+  };
   if ((await putDocument(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;
   throw new DumpTaskRivalled(
     `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} at slot ${dump.slot}, or has done so`,

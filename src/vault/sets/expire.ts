@@ -1,6 +1,6 @@
 import { Instant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
-import { type Leftover, classifyLeftoverRuns, type RunFolder } from '../../core/sets/leftovers.ts';
+import { classifyLeftoverRuns, type Leftover, type RunFolder } from '../../core/sets/leftovers.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
@@ -9,8 +9,8 @@ import { putSigned } from '../documents.ts';
 import { getRunPrefix, getTombstoneKey } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
 import { readSets, type StoredSet } from '../manifests.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { publishKey } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 export interface ExpirePorts {
   readonly vault: Vault;

@@ -3,8 +3,8 @@ import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getManifestKey, getSignatureKey } from '../layout.ts';
 import { listManifestSeqs, readManifest, type StoredManifest } from '../manifests.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { checkSigned, type Trust } from '../trust.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
@@ -59,7 +59,13 @@ export const findNewestVerifiedSet = (
   trust: Trust,
   since: Date,
 ): Promise<StoredManifest | undefined> =>
-  findNewestTrustedManifest(vault, readManifestsNewestFirst(vault, node), trust, since, ({ verdict }) => verdict.status === 'proven');
+  findNewestTrustedManifest(
+    vault,
+    readManifestsNewestFirst(vault, node),
+    trust,
+    since,
+    ({ verdict }) => verdict.status === 'proven',
+  );
 
 /** What the newest set has added to the vault, in bytes: about as much as the next set needs. Undefined if there is no set. */
 export async function readNewestSetSize(vault: Vault, node: string): Promise<number | undefined> {

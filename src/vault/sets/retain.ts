@@ -6,25 +6,30 @@ import type { Finding } from '../../core/proof.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { type RetainableSet, type Retained, type RetentionPolicy, decideRetention } from '../../core/sets/retention.ts';
-import { wasLocationListed, type ManagedVolumeSnapshot, type VolumeListing, getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { decideRetention, type RetainableSet, type Retained, type RetentionPolicy } from '../../core/sets/retention.ts';
+import {
+  getVolumeSnapshotId,
+  type ManagedVolumeSnapshot,
+  type VolumeListing,
+  wasLocationListed,
+} from '../../core/sets/volumes.ts';
 import { isReference, isRestorable, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readVaultFormat } from '../format.ts';
 import { getChunksPrefix } from '../layout.ts';
 import type { StoredSet } from '../manifests.ts';
-import { verifyManifestLog, SIGNER_UNTRUSTED } from '../verify-log.ts';
-import { readChunksOrAddFinding } from '../verify-chunks.ts';
 import { loadTrustedKeys } from '../trust.ts';
+import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { SIGNER_UNTRUSTED, verifyManifestLog } from '../verify-log.ts';
 
 import {
   type ExpirePorts,
   type Expiring,
+  type ExternalSnapshot,
   expireSet,
   type FoundRun,
   findLeftovers,
-  type ExternalSnapshot,
   sweepLeftovers,
 } from './expire.ts';
 import { readActiveHolds } from './holds.ts';
@@ -94,7 +99,8 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
   for (const set of live) {
     const wrong = getSetArtifacts(set.stored).find((artifact) => isWrong(set, artifact));
     // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
-    const volume = wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
+    const volume =
+      wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
     const key = volume ?? wrong?.key ?? (await findDamagedChunk(vault, set.stored, (chunk) => isWrong(set, chunk)));
     if (key !== undefined) damaged.push({ set, key });
   }
@@ -195,9 +201,16 @@ async function isHeldNow({ stored }: Expiring, { vault, clock }: ExpirePorts): P
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
 async function partitionSetsBySigner({ vault, node, publicKeys }: RetentionRequest) {
   const format = await readVaultFormat(vault);
-  const { entries, findings } = await verifyManifestLog(vault, node, format?.network, await loadTrustedKeys(vault, publicKeys));
+  const { entries, findings } = await verifyManifestLog(
+    vault,
+    node,
+    format?.network,
+    await loadTrustedKeys(vault, publicKeys),
+  );
   const isForeign = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
-  const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter((finding) => !isForeign(finding));
+  const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter(
+    (finding) => !isForeign(finding),
+  );
   if (problem !== undefined) {
     const remedy = 'Run `ledgerhold verify --all --quick` and repair what it names. Until then nothing expires.';
     throw new RetentionRefused(
@@ -253,7 +266,11 @@ const isSnapshotExpected = (stored: StoredSet, key: string, { snapshots, volumes
 };
 
 /** Manifest and capture say how the snapshots are named, so no artifact needs to be read. */
-function attachSnapshots(stored: StoredSet, found: readonly ManagedSnapshot[], volumes: readonly ManagedVolumeSnapshot[]): Expiring {
+function attachSnapshots(
+  stored: StoredSet,
+  found: readonly ManagedSnapshot[],
+  volumes: readonly ManagedVolumeSnapshot[],
+): Expiring {
   const { network, node, slot, fence, components } = stored.manifest.value;
   const snapshots = new Map<string, ExternalSnapshot>();
   for (const [key, id] of getVolumeSnapshotIds(stored)) {
@@ -276,7 +293,9 @@ async function findSetsInUse({ vault, node, now, snapshots, volumes }: Retention
   for (const { seq, stored } of sets) {
     if (snapshots === undefined && getSetArtifacts(stored).some(isReference))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
-    const elsewhere = [...getVolumeSnapshotIds(stored).values()].find((id) => volumes === undefined || !wasLocationListed(volumes, id));
+    const elsewhere = [...getVolumeSnapshotIds(stored).values()].find(
+      (id) => volumes === undefined || !wasLocationListed(volumes, id),
+    );
     if (elsewhere !== undefined)
       users.set(seq, `it has a snapshot of a volume, ${elsewhere}, and the config does not name this place any more`);
   }

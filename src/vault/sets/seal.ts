@@ -1,11 +1,16 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
-import { type Fence, Instant, formatSetId } from '../../core/names.ts';
+import { type Fence, formatSetId, Instant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsence } from '../../core/sets/absent-identities.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
-import { evaluateInvariants, scopeInvariantsToComponents, OrderViolated, type Verdict } from '../../core/sets/positions.ts';
+import {
+  evaluateInvariants,
+  OrderViolated,
+  scopeInvariantsToComponents,
+  type Verdict,
+} from '../../core/sets/positions.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
@@ -13,7 +18,7 @@ import type { Protocol } from '../../protocols/protocol.ts';
 import { NotADocument, putSigned } from '../documents.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
-import { toAttestedPosition, readReceipts, type StoredManifest, type StoredReceipts } from '../manifests.ts';
+import { readReceipts, type StoredManifest, type StoredReceipts, toAttestedPosition } from '../manifests.ts';
 import { readNewestTakeover } from '../takeovers.ts';
 import { publishKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
@@ -217,7 +222,12 @@ async function assertSameNode(
 }
 
 /** Whether a restore after `since` moved the keys into the captured node, which explains its different identity. */
-async function wasRestoredIntoSource(node: string, since: string, from: readonly string[], vault: Vault): Promise<boolean> {
+async function wasRestoredIntoSource(
+  node: string,
+  since: string,
+  from: readonly string[],
+  vault: Vault,
+): Promise<boolean> {
   try {
     const takeover = await readNewestTakeover(vault, node);
     return takeover !== undefined && takeover.at > since && from.includes(takeover.to);

@@ -1,5 +1,5 @@
 import { buildSnapshotId } from '../../core/deployed-names.ts';
-import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
@@ -7,14 +7,14 @@ import { SNAPSHOT_CONTENT } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { getManifestKey, getManifestsPrefix, getChunksPrefix, getRunPrefix } from '../layout.ts';
+import { getChunksPrefix, getManifestKey, getManifestsPrefix, getRunPrefix } from '../layout.ts';
 import { readManifest, type StoredManifest } from '../manifests.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
-import { expandChunks } from '../verify-chunks.ts';
-import { verifySize, listObjectSizes } from '../verify-size.ts';
 import type { Trust } from '../trust.ts';
-import { verifySet, type SetVerification } from './verify-set.ts';
+import { expandChunks } from '../verify-chunks.ts';
+import { readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
+import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { type SetVerification, verifySet } from './verify-set.ts';
 
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface SetStatus {
@@ -69,7 +69,8 @@ export async function readSetStatus(
   const context: VerifyContext = { vault, node, network, trust, slots: new Map() };
   const findings: Finding[] = [];
   const key = getManifestKey(node, seq - 1);
-  const before = seq === 1 ? undefined : await readOrAddFinding(findings, key, () => readManifest(vault, node, seq - 1));
+  const before =
+    seq === 1 ? undefined : await readOrAddFinding(findings, key, () => readManifest(vault, node, seq - 1));
   if (seq > 1 && before === undefined && findings.length === 0) {
     findings.push(createViolation('MANIFEST_MISSING', key, `${key} is missing, but newer manifests exist`));
   }

@@ -30,7 +30,8 @@ export async function sweepChunks(
 
 /** Chunks of sets that have not expired, and the runs of all sets. Undefined if one of them cannot be read. */
 async function listCitedChunksAndRuns(vault: Vault, node: string) {
-  const [pieces, runs] = [new Set<string>(), new Set<string>()];
+  const pieces = new Set<string>();
+  const runs = new Set<string>();
   try {
     for await (const { manifest, tombstone } of readSets(vault, node)) {
       const { slot, fence, components } = manifest.value;

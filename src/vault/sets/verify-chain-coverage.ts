@@ -1,6 +1,6 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
-import { type Finding, type ReceiptPair, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding, type ReceiptPair } from '../../core/proof.ts';
 import { type Followed, parseFollowedNotes } from '../../core/sets/following.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';

@@ -1,4 +1,4 @@
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { SnapshotCopy } from '../../core/snapshots/copies.ts';
@@ -14,7 +14,11 @@ type Capture = Pick<Manifest, 'network' | 'node' | 'slot' | 'fence'> & { readonl
 const FIELDS = ['network', 'node', 'slot', 'fence', 'component'] as const;
 
 /** Checks the document about a snapshot. Only RDS can tell whether the snapshot still exists. */
-export async function verifySnapshotReference(vault: Vault, { key, sha256 }: Artifact, capture: Capture): Promise<Finding[]> {
+export async function verifySnapshotReference(
+  vault: Vault,
+  { key, sha256 }: Artifact,
+  capture: Capture,
+): Promise<Finding[]> {
   const findings: Finding[] = [];
   const read = await readOrAddFinding(findings, key, () => readDocument(vault, key, SnapshotReference));
   const made = { ...capture, component: parseReferenceComponent(key) };
@@ -26,14 +30,19 @@ export async function verifySnapshotReference(vault: Vault, { key, sha256 }: Art
 }
 
 /** In a second vault, checks the document about the snapshot's copy. Only RDS can tell whether the copy exists. */
-async function verifySnapshotCopy(vault: Vault, { sha256 }: Pick<Artifact, 'sha256'>, capture: Capture): Promise<Finding[]> {
+async function verifySnapshotCopy(
+  vault: Vault,
+  { sha256 }: Pick<Artifact, 'sha256'>,
+  capture: Capture,
+): Promise<Finding[]> {
   const findings: Finding[] = [];
   const key = getSnapshotCopyKey(capture, capture.component);
   const copy = (await readOrAddFinding(findings, key, () => readDocument(vault, key, SnapshotCopy)))?.value;
   if (copy === undefined) return findings;
   const other: string[] = FIELDS.filter((field) => copy[field] !== capture[field]);
   if (copy.reference !== sha256) other.push('reference');
-  if (other.length > 0) return [createViolation('COPY_FOREIGN', key, `${key} is about another capture: ${other.join(', ')}`)];
+  if (other.length > 0)
+    return [createViolation('COPY_FOREIGN', key, `${key} is about another capture: ${other.join(', ')}`)];
   const [, , , region, account] = copy.arn.split(':');
   const text = `the copy of ${capture.component}’s snapshot is ${copy.arn}, in account ${account} and Region ${region}`;
   return [{ level: 'note', code: 'SNAPSHOT_COPIED', about: capture.component, text }];

@@ -1,17 +1,23 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { type Finding, verifyCaptureOrder, type ReceiptPair, createViolation } from '../../core/proof.ts';
-import { findIdentitiesAbsence, describeAbsence } from '../../core/sets/absent-identities.ts';
+import { createViolation, type Finding, type ReceiptPair, verifyCaptureOrder } from '../../core/proof.ts';
+import { describeAbsence, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { type ComponentReading, type Comparison, evaluateInvariants, scopeInvariantsToComponents, type Verdict } from '../../core/sets/positions.ts';
+import {
+  type Comparison,
+  type ComponentReading,
+  evaluateInvariants,
+  scopeInvariantsToComponents,
+  type Verdict,
+} from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { findSharedSnapshot, type WavePlan, sortIntoWaves } from '../../core/sets/waves.ts';
+import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getReceiptKey, getRunPrefix } from '../layout.ts';
-import { toAttestedPosition, readReceipts, type StoredManifest } from '../manifests.ts';
+import { readReceipts, type StoredManifest, toAttestedPosition } from '../manifests.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifyChainCoverage } from './verify-chain-coverage.ts';
 
@@ -45,7 +51,9 @@ export async function verifySet(
   const planned = checkDeclaredOrder(manifest, key, protocol, findings);
   if (planned !== undefined) findings.push(...verifyCaptureOrder(manifest, planned.predecessors, receipts));
   if (planned !== undefined) findings.push(...verifySharedSnapshots(planned, receipts));
-  const readings = manifest.components.map((part) => toAttestedPosition(part, receipts.get(part.component)?.end?.value));
+  const readings = manifest.components.map((part) =>
+    toAttestedPosition(part, receipts.get(part.component)?.end?.value),
+  );
   findings.push(...readings.filter(({ inSnapshot }) => inSnapshot).map(notePositionsInSnapshot));
   findings.push(...checkAbsentComponents(manifest, key, readings, protocol));
   findings.push(...(await verifyChainCoverage(vault, receipts)));
@@ -121,7 +129,9 @@ async function readCitedReceipts(vault: Vault, manifest: Manifest, findings: Fin
         );
       }
     }
-    const read = await readOrAddFinding(findings, start.key, () => readReceipts(vault, { start: start.key, end: end.key }));
+    const read = await readOrAddFinding(findings, start.key, () =>
+      readReceipts(vault, { start: start.key, end: end.key }),
+    );
     for (const [cited, found] of [
       [start, read?.start],
       [end, read?.end],
@@ -135,7 +145,11 @@ async function readCitedReceipts(vault: Vault, manifest: Manifest, findings: Fin
   return pairs;
 }
 
-function checkCitedArtifacts(manifest: Manifest, receipts: Receipts, findings: Finding[]): SetVerification['artifacts'] {
+function checkCitedArtifacts(
+  manifest: Manifest,
+  receipts: Receipts,
+  findings: Finding[],
+): SetVerification['artifacts'] {
   const prefix = getRunPrefix(manifest.node, manifest.slot, manifest.fence);
   return manifest.components.flatMap(({ component, role, artifacts }) => {
     const stored = receipts.get(component)?.end?.value.artifacts ?? [];
@@ -169,7 +183,12 @@ function resolveProtocol(
 }
 
 /** Checks that waves and order in the manifest are those that the protocol gives for its components. */
-function checkDeclaredOrder(manifest: Manifest, key: string, protocol: Protocol, findings: Finding[]): WavePlan | undefined {
+function checkDeclaredOrder(
+  manifest: Manifest,
+  key: string,
+  protocol: Protocol,
+  findings: Finding[],
+): WavePlan | undefined {
   for (const [role, { required }] of Object.entries(protocol.roles)) {
     if (required && !manifest.components.some((each) => each.role === role)) {
       findings.push(createViolation('COMPONENT_MISSING', key, `${key} has no ${role}, which ${protocol.title} needs`));

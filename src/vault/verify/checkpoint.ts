@@ -84,11 +84,17 @@ async function isCheckpointUsable(
   { clock, version }: Checkpoints,
 ): Promise<boolean> {
   const age = clock.now().getTime() - Date.parse(previous.at);
-  if (previous.vault !== vault.url || previous.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS) return false;
+  if (previous.vault !== vault.url || previous.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS)
+    return false;
   const hasSets = listing.objects.some(({ key }) => key.startsWith('sets/'));
   // A checkpoint has no results for older sets. In a vault without sets, verification reads all chain files.
   if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
   const trust = await loadTrustedKeys(vault, publicKeys);
   if (!previous.signers.every((signer) => trust.has(signer))) return false;
-  return Buffer.compare(toCanonicalBytes(computeListingDigest(listing, previous.listed.upTo) ?? {}), toCanonicalBytes(previous.listed)) === 0;
+  return (
+    Buffer.compare(
+      toCanonicalBytes(computeListingDigest(listing, previous.listed.upTo) ?? {}),
+      toCanonicalBytes(previous.listed),
+    ) === 0
+  );
 }

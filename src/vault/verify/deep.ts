@@ -1,8 +1,13 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import { isAbsence } from '../../core/sets/absent-identities.ts';
-import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../core/sets/positions.ts';
+import {
+  areReadingsConsistent,
+  type ComponentReading,
+  evaluateInvariants,
+  type Reading,
+} from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -10,11 +15,11 @@ import { readDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openArtifact } from '../artifact.ts';
-import { toAttestedPosition, type StoredManifest } from '../manifests.ts';
-import { verifyBytes } from '../verify-bytes.ts';
-import { expandChunks } from '../verify-chunks.ts';
+import { type StoredManifest, toAttestedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
+import { verifyBytes } from '../verify-bytes.ts';
+import { expandChunks } from '../verify-chunks.ts';
 
 interface ContentOptions {
   readonly vault: Vault;
@@ -112,7 +117,9 @@ async function readArtifactPositions(
 ): Promise<Reading | undefined> {
   const { key, content } = artifact;
   try {
-    const opened = countStreamBytes(openArtifact(options.vault, artifact, options.decrypt), (n) => options.onBytes?.(n, key));
+    const opened = countStreamBytes(openArtifact(options.vault, artifact, options.decrypt), (n) =>
+      options.onBytes?.(n, key),
+    );
     const reader: ContentReader | undefined = protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
     if (reader !== undefined) return await readBuffered(opened, reader);
@@ -126,7 +133,10 @@ async function readArtifactPositions(
     else if (error instanceof LedgerholdError && error.kind === 'violation') {
       findings.push(createViolation('BYTES_CHANGED', key, error.message));
     } else if (error instanceof UnsupportedDump) {
-      findings.push(createUnknownFinding('CONTENT_UNKNOWN', key, error.message), ...(await verifyBytes(artifact, options)));
+      findings.push(
+        createUnknownFinding('CONTENT_UNKNOWN', key, error.message),
+        ...(await verifyBytes(artifact, options)),
+      );
     } else throw error;
   }
   return undefined;
@@ -146,7 +156,10 @@ async function readBuffered(opened: AsyncIterable<Uint8Array>, read: (bytes: Uin
   }
 }
 
-async function* countStreamBytes(source: AsyncIterable<Uint8Array>, count: (bytes: number) => void): AsyncIterable<Uint8Array> {
+async function* countStreamBytes(
+  source: AsyncIterable<Uint8Array>,
+  count: (bytes: number) => void,
+): AsyncIterable<Uint8Array> {
   for await (const chunk of source) {
     count(chunk.length);
     yield chunk;
@@ -159,4 +172,9 @@ function describeReading(reading: Reading | undefined): string {
   const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
   return [reading.identity ?? 'no identity', counters].filter((part) => part !== '').join(', ');
 }
-const createUnknownFinding = (code: string, about: string, text: string): Finding => ({ level: 'unknown', code, about, text });
+const createUnknownFinding = (code: string, about: string, text: string): Finding => ({
+  level: 'unknown',
+  code,
+  about,
+  text,
+});

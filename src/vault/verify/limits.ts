@@ -30,7 +30,11 @@ const selectLimits = (...limits: readonly (readonly [applies: boolean, code: str
   limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
 /** Lists claims in documents that cannot be checked: a signature shows only who made them. `stored`: live sets. */
-export function listUnverifiableClaims({ sets, chains, members }: VerifyResults, stored: readonly Manifest[], { depth }: VerifyScope): Limit[] {
+export function listUnverifiableClaims(
+  { sets, chains, members }: VerifyResults,
+  stored: readonly Manifest[],
+  { depth }: VerifyScope,
+): Limit[] {
   const isInSnapshot = stored.some(({ components }) => components.some(({ artifacts }) => artifacts.some(isReference)));
   const isInVolume = stored.some((set) =>
     set.components.some(({ component }) => getVolumeSnapshotId(set, component) !== undefined),

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Checkpoint } from '../../core/checkpoint.ts';
 import { Instant, Sha256 } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import {
   getChainManifestsPrefix,
   getChainPrefix,
@@ -11,7 +12,6 @@ import {
   getTombstonesPrefix,
 } from '../layout.ts';
 import { listVaultNodes } from '../manifests.ts';
-import { mapConcurrent } from '../concurrency.ts';
 
 /** A one-time listing of all documents that a full verification reads. */
 export interface Listing {
@@ -36,11 +36,13 @@ export async function listDocuments(vault: Vault): Promise<Listing> {
   const readAll = (prefixes: readonly string[]) => mapConcurrent(prefixes, (prefix) => read(prefix));
   await readAll(['leases/', 'drills/', ...(await listVaultNodes(vault, 'proofs')).map(getProofsPrefix)]);
   await readAll((await listVaultNodes(vault, 'deliveries')).map(getDeliveriesPrefix));
-  const [nodes, chains] = [await listVaultNodes(vault), await listVaultNodes(vault, 'chain')];
+  const nodes = await listVaultNodes(vault);
+  const chains = await listVaultNodes(vault, 'chain');
   await readAll(['members/', ...nodes.map(getTombstonesPrefix)]);
   await readAll([...nodes.map(getManifestsPrefix), ...chains.map(getChainManifestsPrefix)]);
   await mapConcurrent(chains, async (node) => {
-    const [all, manifests] = [getChainPrefix(node), getChainManifestsPrefix(node)];
+    const all = getChainPrefix(node);
+    const manifests = getChainManifestsPrefix(node);
     await read(all, undefined, manifests);
     // '0' is the byte after '/', so this skips the manifests.
     await read(all, `${manifests.slice(0, -1)}0`);
@@ -54,7 +56,8 @@ const LISTED = /^(leases|drills|members|deliveries|proofs|chain)\/|^sets\/[^/]+\
 function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vault {
   /** The first object whose key is not before `key`. */
   const findLowerBound = (key: string): number => {
-    let [low, high] = [0, objects.length];
+    let low = 0;
+    let high = objects.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((objects[middle]?.key ?? '') < key) low = middle + 1;
@@ -84,7 +87,10 @@ function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vaul
 }
 
 /** Hashes the names, sizes and times of the documents modified up to `upTo` (default: all). Undefined if none. */
-export function computeListingDigest({ objects }: Pick<Listing, 'objects'>, upTo?: string): Checkpoint['listed'] | undefined {
+export function computeListingDigest(
+  { objects }: Pick<Listing, 'objects'>,
+  upTo?: string,
+): Checkpoint['listed'] | undefined {
   const getNewestTime = () => objects.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt.getTime()), 0);
   const last = upTo === undefined ? getNewestTime() : Date.parse(upTo);
   const hash = createHash('sha256');

@@ -1,18 +1,19 @@
 import type { KnownMember } from '../../core/checkpoint.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import {
-  verifyReadBack,
-  verifyDeliveryReceipt,
-  type DeliverableIndex,
-  type ReceiptContext,
-  buildReceiptContext,
-  type ManifestUnit,
-} from '../../core/members/verify-receipts.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
+import {
+  buildReceiptContext,
+  type DeliverableIndex,
+  type ManifestUnit,
+  type ReceiptContext,
+  verifyDeliveryReceipt,
+  verifyReadBack,
+} from '../../core/members/verify-receipts.ts';
 import { Seq, Sha256 } from '../../core/names.ts';
-import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import { listSharedObjects } from '../chain/shared-objects.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
 import { getProofKey } from '../layout.ts';
 import {
@@ -21,15 +22,14 @@ import {
   type MemberDocument,
   PROOFS,
   RECEIPTS,
-  type SignedDocument,
   readSignedDocuments,
   requireSignedDocument,
+  type SignedDocument,
 } from '../members/documents.ts';
-import type { VerifyContext } from '../members/verify-documents.ts';
 import type { MemberReport, Reach } from '../members/verify-deliveries.ts';
+import type { VerifyContext } from '../members/verify-documents.ts';
 import { verifyDestination, verifyRegistry } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { mapConcurrent } from '../concurrency.ts';
 
 /** Builds the checkpoint entries from which a later verification of these members can resume. */
 export async function buildMemberCheckpoints(
@@ -66,7 +66,10 @@ export async function verifyMembersSinceCheckpoint(
     const before = known.find(({ member }) => member === each.member);
     const findings: Finding[] = [];
     const newest =
-      before && (await readOrAddFinding(findings, each.member, () => verifyMemberSinceCheckpoint(context, each, given, before, findings)));
+      before &&
+      (await readOrAddFinding(findings, each.member, () =>
+        verifyMemberSinceCheckpoint(context, each, given, before, findings),
+      ));
     if (newest === undefined)
       findings.push(createViolation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
     const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
@@ -105,7 +108,8 @@ async function verifyMemberSinceCheckpoint(
       if (isAhead && value.since === registered)
         findings.push(createViolation('DELIVERED_UNKNOWN', key, `${key} needs older receipts`));
       isAhead &&= value.since === registered;
-      if (value.since !== registered) state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
+      if (value.since !== registered)
+        state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
       findings.push(...verifyDestination(key, value, registry), ...verifyDeliveryReceipt(key, value, state, shared));
       state = { ...state, before: value };
     }

@@ -3,10 +3,10 @@ import type { Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
+import { type SetVerification, verifySet } from '../sets/verify-set.ts';
 import { expandChunks } from '../verify-chunks.ts';
-import { verifySet, type SetVerification } from '../sets/verify-set.ts';
-import { verifyArtifact } from './verify-artifacts.ts';
 import { type SetReport, verifySets } from './verify.ts';
+import { verifyArtifact } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */
 export interface VerifiedSet {
@@ -32,7 +32,10 @@ export async function verifySingleSet(node: string, seq: number, options: Verify
 }
 
 /** Loads the set that a verification report of the same vault is about. Rejects with `NoSuchSet`. */
-export async function loadVerifiedSet(report: SetReport, { vault, protocolNamed }: VerifySetOptions): Promise<VerifiedSet> {
+export async function loadVerifiedSet(
+  report: SetReport,
+  { vault, protocolNamed }: VerifySetOptions,
+): Promise<VerifiedSet> {
   const [node = '', seq = ''] = report.set.split('/');
   const manifest = await readManifest(vault, node, Number(seq));
   if (manifest === undefined) throw new NoSuchSet(report.set, []);

@@ -1,12 +1,12 @@
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
 import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { ArtifactDamaged, openArtifact } from '../artifact.ts';
-import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
+import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
 
 /** Checks each component's role, artifact ownership and plain size in its receipt. Reads no artifact. */
 export function verifyComponentReceipts({ artifacts, receipts }: SetVerification): Finding[] {
@@ -37,7 +37,9 @@ export function verifyComponentReceipts({ artifacts, receipts }: SetVerification
 
 /** Components that were captured at one moment may have the snapshot of another one, which then cites it too. */
 const isSharedSnapshot = (artifact: Artifact, other: SetVerification['artifacts'][number]): boolean =>
-  isSnapshot(artifact) && other.artifact.key === artifact.key && other.component === parseReferenceComponent(artifact.key);
+  isSnapshot(artifact) &&
+  other.artifact.key === artifact.key &&
+  other.component === parseReferenceComponent(artifact.key);
 
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';

@@ -1,27 +1,27 @@
 import { formatSetId } from '../../core/names.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
-  parseEndorsementKey,
   getManifestKey,
-  parseKeyNumber,
   getPublicKeyKey,
   getSignatureKey,
+  parseEndorsementKey,
+  parseKeyNumber,
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
-import { readOrAddFinding, type VerifyContext, SIGNER_UNTRUSTED } from '../verify-log.ts';
-import { mapConcurrent } from '../concurrency.ts';
-import { checkSigned, toFingerprint, GIVE_ALL_KEYS, type Trust } from '../trust.ts';
+import { checkSigned, GIVE_ALL_KEYS, type Trust, toFingerprint } from '../trust.ts';
+import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
@@ -33,19 +33,25 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
     if (endorsement === undefined) {
       const fingerprint = /^keys\/([0-9a-f]{64})\.pem$/.exec(key)?.[1];
       if (fingerprint === undefined || !matchesKeyFingerprint(fingerprint, bytes)) {
-        found.push(createViolation('KEY_CHANGED', key, `${key} does not contain the public key that its name refers to`));
+        found.push(
+          createViolation('KEY_CHANGED', key, `${key} does not contain the public key that its name refers to`),
+        );
       } else missing.delete(fingerprint);
       continue;
     }
     const endorser = trust.get(endorsement.by);
     const pem = await vault.get(getPublicKeyKey(endorsement.fingerprint));
     if (endorser !== undefined && (pem === undefined || !verifySignature(endorser, pem, bytes))) {
-      found.push(createViolation('ENDORSEMENT_WRONG', key, `${key} is not a signature of ${endorsement.by} over that key`));
+      found.push(
+        createViolation('ENDORSEMENT_WRONG', key, `${key} is not a signature of ${endorsement.by} over that key`),
+      );
     }
   }
   return [
     ...found,
-    ...[...missing].map((each) => createViolation('KEY_MISSING', getPublicKeyKey(each), `${getPublicKeyKey(each)} is missing`)),
+    ...[...missing].map((each) =>
+      createViolation('KEY_MISSING', getPublicKeyKey(each), `${getPublicKeyKey(each)} is missing`),
+    ),
   ];
 }
 
@@ -69,7 +75,9 @@ export function noteSigners(
     ...successors.map((key) =>
       createNote('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
     ),
-    ...unknown.map((key) => createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${GIVE_ALL_KEYS}`)),
+    ...unknown.map((key) =>
+      createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${GIVE_ALL_KEYS}`),
+    ),
   ];
 }
 
@@ -110,7 +118,12 @@ export async function verifyLeases(
 }
 
 /** The manifest is older than the lease's `sealed`. If it is missing, it was removed, or not copied yet. */
-async function verifySealedLease(vault: Vault, key: string, head: number, sealed: ReadonlySet<string>): Promise<Finding[]> {
+async function verifySealedLease(
+  vault: Vault,
+  key: string,
+  head: number,
+  sealed: ReadonlySet<string>,
+): Promise<Finding[]> {
   const [, node = '', slot = ''] = key.split('/');
   if (sealed.has(`${node}/${slot}`)) return [];
   // It may have been sealed since the manifests were read. Damage there was reported with the manifests.
@@ -122,8 +135,11 @@ async function verifySealedLease(vault: Vault, key: string, head: number, sealed
 }
 
 /** Searches both manifest logs, because a lease does not say whether its node has sets or a chain. */
-const findManifestInAnyLog = async (vault: Vault, slot: { readonly node: string; readonly slot: string }, head: number) =>
-  (await findSlotManifest(vault, SETS, slot, head)) ?? (await findSlotManifest(vault, HISTORY, slot, head));
+const findManifestInAnyLog = async (
+  vault: Vault,
+  slot: { readonly node: string; readonly slot: string },
+  head: number,
+) => (await findSlotManifest(vault, SETS, slot, head)) ?? (await findSlotManifest(vault, HISTORY, slot, head));
 
 /** Verifies the drills that are `isNew`. */
 export async function verifyDrills(
@@ -137,7 +153,10 @@ export async function verifyDrills(
       const found: Finding[] = [];
       const drill = await readOrAddFinding(found, key, () => readDocument(vault, key, DrillRecord));
       if (drill === undefined) return found;
-      return [...(await verifyTrustedSignature(vault, trust, drill)), ...(await verifyDrilledSet(vault, network, drill))];
+      return [
+        ...(await verifyTrustedSignature(vault, trust, drill)),
+        ...(await verifyDrilledSet(vault, network, drill)),
+      ];
     },
   );
   return results.flat();
@@ -202,7 +221,9 @@ async function verifyNamedSet(vault: Vault, key: string, named: NamedSet, code: 
   const seq = Number(set.slice(node.length + 1));
   if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];
   // A chain can be restored in a test, too.
-  const there = await Promise.all([getManifestKey(node, seq), getChainManifestKey(node, seq)].map((each) => vault.get(each)));
+  const there = await Promise.all(
+    [getManifestKey(node, seq), getChainManifestKey(node, seq)].map((each) => vault.get(each)),
+  );
   const digests = there.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
   if (digests.length === 0) {
     const text = `${key} names the manifest of ${set}, which is missing: removed, or not copied yet`;

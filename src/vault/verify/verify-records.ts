@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { ledgersPrefix } from '../layout.ts';
+import type { Trust } from '../trust.ts';
 import type { BytesOptions } from '../verify-bytes.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
-import { verifySize, listObjectSizes } from '../verify-size.ts';
-import type { Trust } from '../trust.ts';
+import { listObjectSizes, verifySize } from '../verify-size.ts';
 import { verifyArtifact } from './verify-artifacts.ts';
 
 /** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */
@@ -65,7 +65,10 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
     const { dump } = record.value;
     const expectedKey = getName ? `${folder}${getName(record.value)}` : dump?.key.replace(/\.dump$/, '.json');
     if (expectedKey === undefined) continue;
-    const own = [...(await verifyAnyTrustedSigner(options, record)), ...verifyRecordLocation(record, expectedKey, options.network)];
+    const own = [
+      ...(await verifyAnyTrustedSigner(options, record)),
+      ...verifyRecordLocation(record, expectedKey, options.network),
+    ];
     if (dump !== undefined) {
       named.add(dump.key);
       own.push(...verifySize(dump, sizes));
@@ -81,11 +84,19 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
   return { findings, unread: options.isRead ? 0 : named.size };
 }
 
-function verifyRecordLocation({ key, value }: Document<LedgerRecord>, expectedKey: string, network: string | undefined): Finding[] {
+function verifyRecordLocation(
+  { key, value }: Document<LedgerRecord>,
+  expectedKey: string,
+  network: string | undefined,
+): Finding[] {
   const isOfNetwork = value.network === undefined || (network ?? value.network) === value.network;
   if (key === expectedKey && isOfNetwork) return [];
   return [
-    createViolation('LINK_FOREIGN', key, `${key} was written under another key, or in another network: moved or replayed`),
+    createViolation(
+      'LINK_FOREIGN',
+      key,
+      `${key} was written under another key, or in another network: moved or replayed`,
+    ),
   ];
 }
 

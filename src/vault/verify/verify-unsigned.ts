@@ -1,15 +1,15 @@
 import type * as z from 'zod';
 import { StoredSettings } from '../../core/chain/settings.ts';
-import { type Finding, createViolation } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { Takeover } from '../../core/restore/takeover.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import type { Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getHoldKey, getRestoreKey, getSettingsKey, getTakeoverKey } from '../layout.ts';
 import { listNumbersToVerify } from '../numbered.ts';
 import { readOrAddFinding } from '../verify-log.ts';
-import { mapConcurrent } from '../concurrency.ts';
 
 /** The common fields of a node's numbered records: holds, settings, restores and takeovers. */
 interface Version {
@@ -80,7 +80,9 @@ function verifyVersionLink(
 ): Finding[] {
   const isOfNetwork = value.network === undefined || (expected.network ?? value.network) === value.network;
   if (value.node !== expected.node || value.n !== expected.n || !isOfNetwork) {
-    return [createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.node}: moved or replayed`)];
+    return [
+      createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.node}: moved or replayed`),
+    ];
   }
   const cited = expected.n === 1 ? null : before?.sha256;
   if (value.previous === undefined || cited === undefined || value.previous === cited) return [];

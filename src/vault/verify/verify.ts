@@ -1,8 +1,8 @@
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
-import { type NetworkName, NodeName, Seq, formatSetId } from '../../core/names.ts';
-import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
+import { createViolation, type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
@@ -10,23 +10,28 @@ import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
+import { mapConcurrent } from '../concurrency.ts';
 import { findNewerFormats, readVaultFormat } from '../format.ts';
 import { FORMAT_KEY, getChunksPrefix, getRunPrefix } from '../layout.ts';
 import { listVaultNodes, type StoredManifest } from '../manifests.ts';
-import { type MemberReport, verifyMembers, verifyUndeliveredMembers, listMemberHeads } from '../members/verify-deliveries.ts';
-import { type Known, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
-import { expandChunks } from '../verify-chunks.ts';
-import { verifySize, listObjectSizes } from '../verify-size.ts';
+import {
+  listMemberHeads,
+  type MemberReport,
+  verifyMembers,
+  verifyUndeliveredMembers,
+} from '../members/verify-deliveries.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import { verifySet, type SetVerification } from '../sets/verify-set.ts';
-import { mapConcurrent } from '../concurrency.ts';
-import { type Trust, loadTrustedKeys } from '../trust.ts';
+import { type SetVerification, verifySet } from '../sets/verify-set.ts';
+import { loadTrustedKeys, type Trust } from '../trust.ts';
 import { findForeignObjects, findNestedVault } from '../uncited.ts';
-import { listUnverifiableClaims, type Limit, listSkippedChecks, type Unread } from './limits.ts';
+import { expandChunks } from '../verify-chunks.ts';
+import { type Known, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
+import { listObjectSizes, verifySize } from '../verify-size.ts';
+import { type Limit, listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyArtifact, verifyComponentReceipts } from './verify-artifacts.ts';
+import { noteSigners, verifyDrills, verifyLeases, verifyPublicKeys, verifyRestores } from './verify-auxiliary.ts';
 import { verifyLedgerRecords } from './verify-records.ts';
-import { noteSigners, verifyDrills, verifyPublicKeys, verifyLeases, verifyRestores } from './verify-auxiliary.ts';
 import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
 export type Status = 'proven' | 'violated' | 'unknown';
@@ -134,7 +139,11 @@ export async function verifySets(
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
   if (findings.some(({ level }) => level === 'unknown')) return [];
   const trust = await loadTrustedKeys(options.vault, options.publicKeys);
-  const reports = await mapConcurrent(nodes, (node) => verifyNode(node, options, createVerifyState(network, trust)), NODE_CONCURRENCY);
+  const reports = await mapConcurrent(
+    nodes,
+    (node) => verifyNode(node, options, createVerifyState(network, trust)),
+    NODE_CONCURRENCY,
+  );
   return reports.flat();
 }
 
@@ -144,8 +153,15 @@ const createVerifyState = (
   findings: Finding[] = [],
   signers?: readonly string[],
 ): VerifyState => ({
-  ...{ network, trust, findings, signers: new Set(signers) },
-  ...{ trails: [], newestSigners: new Set(), sealed: new Set(), reached: [], stored: [] },
+  network,
+  trust,
+  findings,
+  signers: new Set(signers),
+  trails: [],
+  newestSigners: new Set(),
+  sealed: new Set(),
+  reached: [],
+  stored: [],
 });
 
 /** Verifies a vault using only its own content and public keys from outside. */
@@ -177,17 +193,33 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
   const results = { trails, sets, chains, members };
   const depth = options.deep === undefined ? options.depth : 'opened';
   const scope = { depth, chainFiles: options.chainFiles !== false, isWhole, ...unread } as const;
-  const limits = { claimed: listUnverifiableClaims(results, found.stored, scope), skipped: listSkippedChecks(results, scope) };
+  const limits = {
+    claimed: listUnverifiableClaims(results, found.stored, scope),
+    skipped: listSkippedChecks(results, scope),
+  };
   const reached = { logs: found.reached, signers: [...found.signers].sort(), units };
   return { status, network, heads: getLogHeads(trails), ...results, findings, ...limits, reached };
 }
 
 const createEmptyReport = (findings: readonly Finding[]): VerifyReport => ({
-  ...{ status: getFindingsStatus(findings), network: undefined, trails: [], heads: [], sets: [], chains: [], members: [] },
-  ...{ findings, claimed: [], skipped: [], reached: { logs: [], signers: [], units: [] } },
+  status: getFindingsStatus(findings),
+  network: undefined,
+  trails: [],
+  heads: [],
+  sets: [],
+  chains: [],
+  members: [],
+  findings,
+  claimed: [],
+  skipped: [],
+  reached: { logs: [], signers: [], units: [] },
 });
 
-const findCheckpointLog = (known: VerifyOptions['known'], kind: KnownLog['kind'], node: string): Known<KnownLog> | undefined => {
+const findCheckpointLog = (
+  known: VerifyOptions['known'],
+  kind: KnownLog['kind'],
+  node: string,
+): Known<KnownLog> | undefined => {
   const log = known?.log.logs.find((each) => each.kind === kind && each.node === node);
   return known === undefined || log === undefined ? undefined : { log, isNew: known.isNew };
 };
@@ -251,7 +283,11 @@ async function verifyNode(node: string, options: VerifyOptions, found: VerifySta
 }
 
 /** The sizes of all objects that these sets may have. */
-async function listSetObjectSizes(vault: Vault, node: string, sets: readonly LogEntry[]): Promise<ReadonlyMap<string, number>> {
+async function listSetObjectSizes(
+  vault: Vault,
+  node: string,
+  sets: readonly LogEntry[],
+): Promise<ReadonlyMap<string, number>> {
   const [only, ...others] = sets;
   const run = only?.manifest?.value;
   const runs = run === undefined || others.length > 0 ? `sets/${node}/runs/` : getRunPrefix(node, run.slot, run.fence);
@@ -323,7 +359,8 @@ function checkExpectedHead({ expectHead }: VerifyOptions, { trails }: VerifyStat
 }
 
 /** Documents are small. Artifacts are read to their end, and `deep` needs much memory for each. */
-const getSetConcurrency = ({ depth, deep }: VerifyOptions): number => (depth === 'structure' ? 32 : deep === undefined ? 4 : 1);
+const getSetConcurrency = ({ depth, deep }: VerifyOptions): number =>
+  depth === 'structure' ? 32 : deep === undefined ? 4 : 1;
 
 /** Adds findings about the vault as a whole to a report. */
 export function withFindings(report: VerifyReport, more: readonly Finding[]): VerifyReport {
@@ -351,7 +388,12 @@ interface StoredBytes {
   readonly read: Map<string, Promise<Finding[]>>;
 }
 
-async function buildSetReport(set: string, entry: LogEntry, stored: StoredBytes, options: VerifyOptions): Promise<SetReport> {
+async function buildSetReport(
+  set: string,
+  entry: LogEntry,
+  stored: StoredBytes,
+  options: VerifyOptions,
+): Promise<SetReport> {
   options.signal?.throwIfAborted();
   const { manifest } = entry;
   const brief = { set, slot: manifest?.value.slot, sealedAt: manifest?.value.sealedAt };

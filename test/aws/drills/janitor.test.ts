@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
 import { toRdsTags } from '../../../src/aws/snapshots/describe.ts';
-import { DRILL_PREFIX, buildDrillTags } from '../../../src/core/drills/copies.ts';
+import { buildDrillTags, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { deletions } from '../../support/drills/deletions.ts';
 
@@ -15,7 +15,8 @@ test.each([
   let time = Date.parse(BEGAN);
   const now = () => new Date(time);
   const rds = fakeRds({ now, calls: deletions(new Map()) });
-  const [cluster, member] = [`${DRILL_PREFIX}app`, `${DRILL_PREFIX}app-instance-1`];
+  const cluster = `${DRILL_PREFIX}app`;
+  const member = `${DRILL_PREFIX}app-instance-1`;
   rds.addCluster(cluster, { Engine, TagList, DBClusterMembers: [{ DBInstanceIdentifier: member }] });
   rds.addInstance(member, { Engine, TagList, DBClusterIdentifier: cluster });
   const { sweep } = createDrillJanitor(rds.client(), 'acme', { now });

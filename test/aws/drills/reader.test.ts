@@ -2,7 +2,7 @@ import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { createCopyReader } from '../../../src/aws/drills/reader.ts';
-import { DRILL_PREFIX, buildDrillTarget } from '../../../src/core/drills/copies.ts';
+import { buildDrillTarget, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
 import { ComponentName } from '../../../src/core/names.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { sha256 } from '../../../src/io/digest.ts';

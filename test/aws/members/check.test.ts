@@ -159,7 +159,10 @@ describe('the check of a member’s bucket', () => {
       world.fake.log.map(() => OWNER),
     );
     expect(world.fake.log.map(({ operation }) => operation)).toEqual([
-      ...['PutObject', 'PutObject', 'DeleteObject', 'CreateMultipartUpload'],
+      'PutObject',
+      'PutObject',
+      'DeleteObject',
+      'CreateMultipartUpload',
       ...FIRST.map(() => 'PutObject'),
     ]);
   });

@@ -7,7 +7,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
@@ -187,7 +187,12 @@ class Run {
   async prove(member: string, { whole = false } = {}): Promise<void> {
     const vault = this.share(member);
     if (!whole && (await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
-    const proof = { vault, publicKeys: [this.#history.world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+    const proof = {
+      vault,
+      publicKeys: [this.#history.world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes',
+    } as const;
     const { status, findings, chains } = await verifyVault(proof);
     const bad = [...findings, ...chains.flatMap((chain) => chain.findings)].filter(({ level }) => level !== 'note');
     expect({ member, status, bad }).toEqual({ member, status: 'proven', bad: [] });

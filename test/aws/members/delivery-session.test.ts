@@ -4,10 +4,10 @@ import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import {
-  type DeliverySession,
+  buildSessionPolicy,
   createDeliveryClient,
   createSessionCredentials,
-  buildSessionPolicy,
+  type DeliverySession,
 } from '../../../src/aws/members/delivery-session.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 
@@ -16,8 +16,13 @@ const US = '999999999999';
 const KEY = `arn:aws:kms:eu-central-1:${MEMBER}:key/theirs`;
 const OUR_KEY = `arn:aws:kms:eu-west-1:${US}:key/ours`;
 const session: DeliverySession = {
-  ...{ roleArn: `arn:aws:iam::${US}:role/ledgerhold-acme-delivery`, bucket: 'bank-a', account: MEMBER },
-  ...{ region: 'eu-central-1', prefix: getMemberPrefix('acme', 'bank-a'), kmsKey: KEY, purpose: 'deliver' },
+  roleArn: `arn:aws:iam::${US}:role/ledgerhold-acme-delivery`,
+  bucket: 'bank-a',
+  account: MEMBER,
+  region: 'eu-central-1',
+  prefix: getMemberPrefix('acme', 'bank-a'),
+  kmsKey: KEY,
+  purpose: 'deliver',
   source: { bucket: 'vault', prefix: 'acme/', kmsKey: OUR_KEY },
 };
 
@@ -28,17 +33,20 @@ async function allows(of: DeliverySession, action: string, resource: string, con
   const result = await runSimulation(
     {
       request: {
-        ...{ principal: `arn:aws:sts::${US}:assumed-role/ledgerhold-acme-delivery/x`, action },
+        principal: `arn:aws:sts::${US}:assumed-role/ledgerhold-acme-delivery/x`,
+        action,
         resource: { resource, accountId },
         contextVariables: {
-          ...{ 'aws:SecureTransport': 'true', 's3:TlsVersion': '1.3' },
+          'aws:SecureTransport': 'true',
+          's3:TlsVersion': '1.3',
           ...(action.startsWith('s3:') && { 's3:ResourceAccount': accountId }),
           ...context,
         },
       },
       identityPolicies: [{ name: 'role', policy: policy([all]) }],
       sessionPolicy: buildSessionPolicy(of),
-      ...{ serviceControlPolicies: [], resourceControlPolicies: [] },
+      serviceControlPolicies: [],
+      resourceControlPolicies: [],
       resourcePolicy: policy([{ ...all, Principal: '*' }]),
     },
     {},
@@ -148,7 +156,9 @@ describe('the session of a delivery', () => {
 
   test('has a policy that STS takes, for the longest names', async () => {
     const long = {
-      ...{ ...checking, bucket: 'b'.repeat(63), prefix: getMemberPrefix('n'.repeat(40), 'm'.repeat(40)) },
+      ...checking,
+      bucket: 'b'.repeat(63),
+      prefix: getMemberPrefix('n'.repeat(40), 'm'.repeat(40)),
       source: { bucket: 'v'.repeat(63), prefix: `${'n'.repeat(40)}/`, kmsKey: OUR_KEY },
     };
     expect(JSON.stringify(buildSessionPolicy(long)).length).toBeLessThanOrEqual(2048);
@@ -167,7 +177,10 @@ describe('the client of a delivery', () => {
   test('assumes the role with that policy, under the member’s name, for an hour', async () => {
     const Expiration = new Date('2026-11-24T13:00:00Z');
     sts.on(AssumeRoleCommand).resolves(given(Expiration));
-    expect(await createSessionCredentials(real, session)()).toMatchObject({ accessKeyId: 'id', expiration: Expiration });
+    expect(await createSessionCredentials(real, session)()).toMatchObject({
+      accessKeyId: 'id',
+      expiration: Expiration,
+    });
     const { Policy, ...input } = sts.call(0).args[0].input as Record<string, unknown>;
     expect(input).toEqual({ RoleArn: session.roleArn, RoleSessionName: 'ledgerhold-bank-a', DurationSeconds: 3600 });
     expect(JSON.parse(String(Policy))).toEqual(buildSessionPolicy(session));

@@ -18,7 +18,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
@@ -109,7 +109,10 @@ if (binary === undefined) {
         const held = await heldBy(world, member);
         expect([...held.keys()].filter(isShared).sort()).toEqual(shared.sort());
         const report = await verifyVault({
-          ...{ vault: world.share(member), publicKeys: [history.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' },
+          vault: world.share(member),
+          publicKeys: [history.keys.publicKey],
+          protocolNamed: getProtocol,
+          depth: 'bytes',
         });
         expect([report.status, report.chains[0]?.head?.number]).toEqual(['proven', 9]);
       }
@@ -184,7 +187,8 @@ if (binary === undefined) {
     });
 
     test('a body of other bytes than were sealed is refused by the server itself, too', async () => {
-      const [sealed, other] = [Buffer.from('sealed'), Buffer.from('forged')];
+      const sealed = Buffer.from('sealed');
+      const other = Buffer.from('forged');
       const item = { key: 'forged', size: 6, sha256: sha256(sealed), kind: 'file' as const };
       const forged = async function* () {
         yield other;
@@ -202,7 +206,8 @@ if (binary === undefined) {
       const { client, account } = world.members['bank-c'];
       const bucket = 'bank-c-readable';
       await client.send(new CreateBucketCommand({ Bucket: bucket }));
-      const [all, share] = [[`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`], `${prefixOf('bank-c')}`];
+      const all = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
+      const share = `${prefixOf('bank-c')}`;
       const own = ['s3:PutObject', 's3:AbortMultipartUpload', 's3:GetObject'];
       const Statement = [
         { Effect: 'Allow', Principal: { AWS: [account] }, Action: 's3:*', Resource: all },

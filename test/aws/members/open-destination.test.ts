@@ -50,7 +50,10 @@ test('of a vault in a bucket of the same servers bytes are copied, of one elsewh
   const sending = openS3Destination({ ...names, destination, source }, world.clock);
   await sending.put({ ...item, key: 'chain/y' }, body, AbortSignal.any([]));
   expect(world.fake.log.map(({ operation }) => operation)).toEqual([
-    ...['HeadObject', 'CreateMultipartUpload', 'UploadPartCopy', 'CompleteMultipartUpload'],
+    'HeadObject',
+    'CreateMultipartUpload',
+    'UploadPartCopy',
+    'CompleteMultipartUpload',
     'PutObject',
   ]);
 });

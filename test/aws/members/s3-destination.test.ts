@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type S3DestinationOptions, createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createS3Destination, type S3DestinationOptions } from '../../../src/aws/members/s3-destination.ts';
 import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import {
@@ -82,7 +82,9 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
     const { fake } = world;
     const stored = await send();
     expect(stored).toEqual({
-      ...{ outcome: 'written', encryption: 'AES256', versionId: expect.stringContaining('version-of-') },
+      outcome: 'written',
+      encryption: 'AES256',
+      versionId: expect.stringContaining('version-of-'),
       ...proof(world.held(key) ?? Buffer.alloc(0)),
     });
     for (const { headers } of fake.log) {
@@ -190,7 +192,8 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 
   test('that S3 encrypts with another key than was agreed on is refused', async () => {
     world.fake.memory.encrypts = () => ({
-      ...{ 'x-amz-server-side-encryption': 'aws:kms', 'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY },
+      'x-amz-server-side-encryption': 'aws:kms',
+      'x-amz-server-side-encryption-aws-kms-key-id': OURS_KEY,
     });
     const { fault } = await refusalOf(send());
     expect(fault).toMatchObject({ name: 'ANOTHER_KEY', message: expect.stringContaining(OURS_KEY) });
@@ -211,7 +214,9 @@ describe('a body', () => {
     const said = { 'x-amz-server-side-encryption': 'AES256', 'x-amz-checksum-sha256': 'AAAA' };
     world.fake.memory.encrypts = () => said;
     expect(await put(world.streaming)).toEqual({
-      ...{ outcome: 'written', encryption: 'AES256', versionId: expect.anything() },
+      outcome: 'written',
+      encryption: 'AES256',
+      versionId: expect.anything(),
     });
   });
 
@@ -281,7 +286,9 @@ const hide = () => {
 describe('a copy', () => {
   test('takes no byte, tag or metadata through or along', async () => {
     world.fake.memory.objects.set(SOURCE + KEY, {
-      ...{ body, modified: new Date(), metadata: { 'x-amz-meta-ledgerhold-write': 'mark' } },
+      body,
+      modified: new Date(),
+      metadata: { 'x-amz-meta-ledgerhold-write': 'mark' },
     });
     await put(world.copying);
     expect(streams).toBe(0);
@@ -294,7 +301,8 @@ describe('a copy', () => {
     expect(world.seen('CreateMultipartUpload')[0]?.headers).toMatchObject({ 'x-amz-checksum-algorithm': 'CRC64NVME' });
     const [{ headers } = { headers: {} }] = world.seen('UploadPartCopy');
     expect(headers).toMatchObject({
-      ...{ 'x-amz-copy-source': `vault/${SOURCE}${KEY}`, 'x-amz-source-expected-bucket-owner': OWNER },
+      'x-amz-copy-source': `vault/${SOURCE}${KEY}`,
+      'x-amz-source-expected-bucket-owner': OWNER,
       'x-amz-copy-source-if-match': `"${createHash('md5').update(body).digest('hex')}"`,
     });
     expect(headers).not.toHaveProperty('x-amz-copy-source-range');
@@ -341,7 +349,8 @@ describe('a copy', () => {
       createS3Destination({ ...world.options, source: world.source, copyWithin: milliseconds }, world.clock);
     world.fake.plan('UploadPartCopy', 'stall', 3);
     await expect(put(within(1_000), large)).rejects.toMatchObject({
-      ...{ name: 'MemberUnavailable', message: expect.stringContaining(large.key) },
+      name: 'MemberUnavailable',
+      message: expect.stringContaining(large.key),
     });
     expect(world.held(large.key)).toBeUndefined();
     expect(world.fake.memory.uploads.size).toBe(0);

@@ -12,7 +12,9 @@ test('RDS says which databases have a standby, and which have read replicas', as
   rds.addCluster('rest', { Engine: 'postgres', DBClusterMembers: [member(true)] });
   const look = createTopologyReader(rds.client({ maxAttempts: 1 }));
   expect(await look({ kind: 'instance', id: 'alone' })).toEqual({
-    ...{ engine: 'postgres', multiAz: false, replicas: ['reports'] },
+    engine: 'postgres',
+    multiAz: false,
+    replicas: ['reports'],
   });
   expect(await look({ kind: 'instance', id: 'pair' })).toMatchObject({ multiAz: true });
   expect(await look({ kind: 'cluster', id: 'three' })).toMatchObject({ engine: 'postgres', multiAz: true });

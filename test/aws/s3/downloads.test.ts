@@ -7,7 +7,9 @@ describe('a URL to download an object of the vault by', () => {
   const credentials = { accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'secret', sessionToken: 'session' };
   const downloads = createS3Downloads({
     client: createS3Client({ region: 'eu-central-1', credentials }),
-    ...{ bucket: 'acme-vault', prefix: 'acme', account: '111111111111' },
+    bucket: 'acme-vault',
+    prefix: 'acme',
+    account: '111111111111',
   });
 
   test('is of that object alone, signed with version 4 as a key of KMS wants it, for so long, and names the bucket’s owner', async () => {
@@ -16,7 +18,9 @@ describe('a URL to download an object of the vault by', () => {
     expect({ protocol, host }).toEqual({ protocol: 'https:', host: 'acme-vault.s3.eu-central-1.amazonaws.com' });
     expect(decodeURIComponent(pathname)).toBe(`/acme/${key}`);
     expect(Object.fromEntries(searchParams)).toMatchObject({
-      ...{ 'X-Amz-Algorithm': 'AWS4-HMAC-SHA256', 'X-Amz-Expires': '900', 'X-Amz-Security-Token': 'session' },
+      'X-Amz-Algorithm': 'AWS4-HMAC-SHA256',
+      'X-Amz-Expires': '900',
+      'X-Amz-Security-Token': 'session',
       // Held to by S3 in lower-case letters only (aws/aws-sdk-go-v2#2508).
       'x-amz-expected-bucket-owner': '111111111111',
       // No header but the host has to be sent beside it.

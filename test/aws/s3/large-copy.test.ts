@@ -3,7 +3,7 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
-import { type S3VaultOptions, createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken, NoSuchKey, VaultUnavailable } from '../../../src/core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';

@@ -7,7 +7,7 @@ import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { DumpOrder } from '../../../src/core/sets/dump-task.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import { getRunPrefix, getTaskResultKey } from '../../../src/vault/layout.ts';
-import { writeHeartbeat, putResult } from '../../../src/vault/sets/dump-records.ts';
+import { putResult, writeHeartbeat } from '../../../src/vault/sets/dump-records.ts';
 import { fakeEcs } from '../../fakes/aws/ecs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
@@ -16,24 +16,34 @@ import type { Loopback } from '../../support/loopback.ts';
 const place = {
   cluster: 'arn:aws:ecs:eu-central-1:111111111111:cluster/dumps',
   taskDefinition: 'arn:aws:ecs:eu-central-1:111111111111:task-definition/dump:1',
-  ...{ subnets: ['subnet-1'], securityGroups: ['sg-1'] },
+  subnets: ['subnet-1'],
+  securityGroups: ['sg-1'],
 };
 const order = {
-  ...{ network: 'acme', node: 'validator-1', slot: '2026-01-01T00:00:00Z', fence: 1, component: 'participant' },
-  ...{
-    role: 'participant',
-    protocol: 'splice',
-    predecessors: [],
-    prefix: getRunPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
-  },
+  network: 'acme',
+  node: 'validator-1',
+  slot: '2026-01-01T00:00:00Z',
+  fence: 1,
+  component: 'participant',
+  role: 'participant',
+  protocol: 'splice',
+  predecessors: [],
+  prefix: getRunPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
 } as unknown as CaptureOrder;
 const of = DumpOrder.pick({ network: true, node: true, slot: true, fence: true, component: true }).parse({
-  ...{ network: order.network, node: order.node, slot: order.slot, fence: order.fence, component: order.component },
+  network: order.network,
+  node: order.node,
+  slot: order.slot,
+  fence: order.fence,
+  component: order.component,
 });
 const KEY = `${order.prefix}participant.dump.zst.sealed`;
 const captured = (key = KEY) =>
   Captured.parse({
-    ...{ startedAt: '2026-01-01T00:00:00.000Z', endedAt: '2026-01-01T00:01:00.000Z', versions: {}, notes: {} },
+    startedAt: '2026-01-01T00:00:00.000Z',
+    endedAt: '2026-01-01T00:01:00.000Z',
+    versions: {},
+    notes: {},
     artifacts: [
       { key, size: 4, sha256: 'a'.repeat(64), content: 'pg_dump-custom', encodings: ['zstd'], plain: { size: 9 } },
     ],
@@ -118,7 +128,8 @@ describe('starting a dump', () => {
       4,
     );
     await expect(captures().start(order)).rejects.toMatchObject({
-      ...{ name: 'NoTaskCapacity', remedy: expect.stringContaining('Service Quotas') },
+      name: 'NoTaskCapacity',
+      remedy: expect.stringContaining('Service Quotas'),
     });
   });
 
@@ -177,7 +188,9 @@ describe('waiting for a dump', () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
     await putResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject({
-      ...{ name: 'DumpFailed', message: expect.stringContaining('WrongPassword: db refuses'), remedy: failure.remedy },
+      name: 'DumpFailed',
+      message: expect.stringContaining('WrongPassword: db refuses'),
+      remedy: failure.remedy,
     });
   });
 
@@ -250,7 +263,9 @@ describe('finishing a dump', () => {
   });
 
   test('refuses a handle that no start gave', async () => {
-    const ends = combineCaptureTrackers({ dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }) });
+    const ends = combineCaptureTrackers({
+      dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }),
+    });
     await expect(ends.finish('dump {}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 });

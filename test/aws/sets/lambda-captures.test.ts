@@ -4,8 +4,12 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import { combineCaptureTrackers, type DeployedSource, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { createFinishedCaptureTracker, type Store, createLambdaSource } from '../../../src/aws/sets/lambda-captures.ts';
+import {
+  combineCaptureTrackers,
+  createDeployedCaptures,
+  type DeployedSource,
+} from '../../../src/aws/sets/deployed-captures.ts';
+import { createFinishedCaptureTracker, createLambdaSource, type Store } from '../../../src/aws/sets/lambda-captures.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
@@ -56,7 +60,10 @@ const take = async (store: Store) => {
 const ends = { identities: createFinishedCaptureTracker() };
 const captures = () => {
   const sources: Record<string, DeployedSource> = {
-    identities: createLambdaSource({ kind: 'identities', at: 'https://validator.example.com', take }, { vault, encryption }),
+    identities: createLambdaSource(
+      { kind: 'identities', at: 'https://validator.example.com', take },
+      { vault, encryption },
+    ),
     participant: { kind: 'postgres', at: 'postgres://db/participant' },
   };
   return createDeployedCaptures({ ends, sourceOf: (_, component) => sources[component] });
@@ -79,8 +86,11 @@ describe('captures in a Lambda', () => {
     const handle = await captures().start(order('identities'));
     expect(handle).not.toContain(SENTINEL);
     expect(bound.at(-1)).toEqual({
-      ...{ network: 'acme', node: 'validator-1', slot: '2026-01-01T00:00:00Z' },
-      ...{ component: 'identities', content: 'splice-identities-json' },
+      network: 'acme',
+      node: 'validator-1',
+      slot: '2026-01-01T00:00:00Z',
+      component: 'identities',
+      content: 'splice-identities-json',
     });
   });
 
@@ -129,9 +139,13 @@ describe('a deployed source', () => {
     clientSecretArn: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x',
   };
   const reach = () => ({
-    ...{ vault, encryption, rds: createRdsClient('eu-central-1'), clock: { now: () => new Date(0) } },
+    vault,
+    encryption,
+    rds: createRdsClient('eu-central-1'),
+    clock: { now: () => new Date(0) },
     secrets: fakeSecretsManager().client,
-    ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined },
+    ecs: new ECSClient({ region: 'eu-central-1' }),
+    place: undefined,
   });
 
   test('of identities is their endpoint, and can be taken', () => {

@@ -147,7 +147,10 @@ describe('promote', () => {
     const one = await storeCandidate(fake.client, secretId, run, body, artifact);
     const two = await storeCandidate(fake.client, secretId, { ...run, fence: 2 }, body, artifact);
     await promoteSecretVersion(fake.client, two);
-    await expect(promoteSecretVersion(fake.client, one)).rejects.toMatchObject({ name: 'PromotionOvertaken', kind: 'refused' });
+    await expect(promoteSecretVersion(fake.client, one)).rejects.toMatchObject({
+      name: 'PromotionOvertaken',
+      kind: 'refused',
+    });
     expect(fake.stagesOf(secretId, two.versionId)).toContain('AWSCURRENT');
   });
 });

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
-import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
+import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import type { RdsDeps, RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
@@ -9,7 +9,7 @@ import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/na
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { EndReceipt, PredecessorNotEnded } from '../../../src/core/sets/receipts.ts';
 import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
-import { SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { buildSnapshotTags, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -17,8 +17,12 @@ import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always, until } from '../../fakes/snapshots/world.ts';
 
 const order: CaptureOrder = {
-  ...{ network: NetworkName.parse('acme'), node: NodeName.parse('node-1'), protocol: 'splice' },
-  ...{ slot: Slot.parse('2026-11-01T00:00:00Z'), fence: Fence.parse(1), role: 'participant' },
+  network: NetworkName.parse('acme'),
+  node: NodeName.parse('node-1'),
+  protocol: 'splice',
+  slot: Slot.parse('2026-11-01T00:00:00Z'),
+  fence: Fence.parse(1),
+  role: 'participant',
   component: 'participant' as CaptureOrder['component'],
   prefix: 'sets/node-1/runs/2026-11-01T00:00:00Z/1/',
   predecessors: [{ component: 'app' as CaptureOrder['component'], end: Sha256.parse('a'.repeat(64)) }],
@@ -39,7 +43,9 @@ beforeEach(() => {
 
 const pass = (seconds: number) => void (time += seconds * 1000);
 const reach = (more: Partial<RdsDeps> = {}) => ({
-  ...{ rds: rds.client({ maxAttempts: 1 }), vault, clock: { now: () => new Date(time) } },
+  rds: rds.client({ maxAttempts: 1 }),
+  vault,
+  clock: { now: () => new Date(time) },
   ...more,
 });
 const ends = () => createRdsTracker(reach());
@@ -63,11 +69,15 @@ describe('a snapshot', () => {
     const key = `${order.prefix}participant.snapshot.json`;
     const reference = await readDocument(vault, key, SnapshotReference);
     expect(reference?.value).toMatchObject({
-      ...{ id: ID, arn: `arn:aws:rds:eu-central-1:111111111111:snapshot:${ID}`, source: 'ledger', kind: 'instance' },
+      id: ID,
+      arn: `arn:aws:rds:eu-central-1:111111111111:snapshot:${ID}`,
+      source: 'ledger',
+      kind: 'instance',
       settings: { instanceClass: 'db.m7g.large', subnetGroup: 'private', securityGroups: ['sg-1'], multiAz: true },
     });
     expect(captured).toMatchObject({
-      ...{ startedAt: '2026-11-01T00:00:00.000Z', endedAt: '2026-11-01T00:02:00.000Z' },
+      startedAt: '2026-11-01T00:00:00.000Z',
+      endedAt: '2026-11-01T00:02:00.000Z',
       artifacts: [{ key, sha256: reference?.sha256, content: 'rds-snapshot' }],
       versions: { engine: 'postgres 15.8' },
     });
@@ -108,7 +118,8 @@ describe('a snapshot', () => {
     const handle = await start();
     expect(JSON.parse(handle)).toMatchObject({ startedAt: '2026-11-01T00:00:00.000Z' });
     pass(120);
-    const [one, two] = [await ends().finish(handle), await ends().finish(handle)];
+    const one = await ends().finish(handle);
+    const two = await ends().finish(handle);
     expect(two).toEqual(one);
     expect(created()).toHaveLength(1);
   });

@@ -23,7 +23,9 @@ beforeEach(() => {
   rds.addCluster('aurora');
   place = {
     client: rds.client({ maxAttempts: 1 }),
-    ...{ vault: new MemoryVault(), now: () => new Date(time), pass: () => void (time += 300_000) },
+    vault: new MemoryVault(),
+    now: () => new Date(time),
+    pass: () => void (time += 300_000),
   };
 });
 

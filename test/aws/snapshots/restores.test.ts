@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { hasSnapshotTags, type RdsTarget, buildRestoreTags } from '../../../src/core/restore/rds.ts';
+import { buildRestoreTags, hasSnapshotTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
 import { listDroppedSettings } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
@@ -25,13 +25,16 @@ beforeEach(() => {
   rds.addCluster('multi-az', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large' });
   place = {
     client: rds.client({ maxAttempts: 1 }),
-    ...{ vault: new MemoryVault(), now: () => new Date(time), pass: () => void (time += 300_000) },
+    vault: new MemoryVault(),
+    now: () => new Date(time),
+    pass: () => void (time += 300_000),
   };
 });
 
 const target = (source: RdsSource): Promise<RdsTarget> => capturedTarget(source, `${source.id}-node-1-1`, place);
 const asked = (action: string) => rds.log.filter((call) => call.action === action).map(({ params }) => params);
-const tagsOf = (of: RdsTarget) => Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
+const tagsOf = (of: RdsTarget) =>
+  Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
 describe('a restore', () => {
   test('of an instance makes another one, set up as the old one was, and waits until it answers', async () => {
@@ -41,11 +44,20 @@ describe('a restore', () => {
     expect(step).toMatchObject({ endpoint: { host: expect.stringContaining('ledger-node-1-1'), port: 5432 } });
     expect(asked('RestoreDBInstanceFromDBSnapshot')).toEqual([
       {
-        ...{ DBInstanceIdentifier: 'ledger-node-1-1', DBSnapshotIdentifier: instance.snapshot.id },
-        ...{ DBInstanceClass: 'db.m7g.large', DBSubnetGroupName: 'private', DBParameterGroupName: 'ledger' },
-        ...{ OptionGroupName: 'default:postgres-15', VpcSecurityGroupIds: ['sg-1'], Port: '5432', MultiAZ: 'true' },
-        ...{ EnableIAMDatabaseAuthentication: 'true', DeletionProtection: 'true' },
-        ...{ CopyTagsToSnapshot: 'false', PubliclyAccessible: 'false', Tags: tagsOf(instance) },
+        DBInstanceIdentifier: 'ledger-node-1-1',
+        DBSnapshotIdentifier: instance.snapshot.id,
+        DBInstanceClass: 'db.m7g.large',
+        DBSubnetGroupName: 'private',
+        DBParameterGroupName: 'ledger',
+        OptionGroupName: 'default:postgres-15',
+        VpcSecurityGroupIds: ['sg-1'],
+        Port: '5432',
+        MultiAZ: 'true',
+        EnableIAMDatabaseAuthentication: 'true',
+        DeletionProtection: 'true',
+        CopyTagsToSnapshot: 'false',
+        PubliclyAccessible: 'false',
+        Tags: tagsOf(instance),
       },
     ]);
   });
@@ -84,8 +96,11 @@ describe('a restore', () => {
     expect(asked('RestoreDBClusterFromSnapshot')[0]).not.toHaveProperty('DBClusterInstanceClass');
     expect(asked('CreateDBInstance')).toEqual([
       {
-        ...{ DBInstanceIdentifier: 'aurora-node-1-1-1', DBClusterIdentifier: 'aurora-node-1-1' },
-        ...{ DBInstanceClass: 'db.r7g.xlarge', Engine: 'aurora-postgresql', PubliclyAccessible: 'false' },
+        DBInstanceIdentifier: 'aurora-node-1-1-1',
+        DBClusterIdentifier: 'aurora-node-1-1',
+        DBInstanceClass: 'db.r7g.xlarge',
+        Engine: 'aurora-postgresql',
+        PubliclyAccessible: 'false',
         DBParameterGroupName: 'ledger',
         Tags: tagsOf(cluster),
       },
@@ -136,7 +151,10 @@ describe('a restore', () => {
     rds.log.length = 0;
     await restored(cluster, place);
     expect([...new Set(rds.log.map(({ action }) => action))].toSorted()).toEqual([
-      ...['CreateDBInstance', 'DescribeDBClusters', 'DescribeDBInstances', 'RestoreDBClusterFromSnapshot'],
+      'CreateDBInstance',
+      'DescribeDBClusters',
+      'DescribeDBInstances',
+      'RestoreDBClusterFromSnapshot',
     ]);
   });
 });

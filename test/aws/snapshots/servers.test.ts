@@ -13,9 +13,15 @@ const aurora: RdsSource = { kind: 'cluster', id: 'aurora' };
 const orderOf = (source: RdsSource) => ({
   source,
   order: {
-    ...{ network: NetworkName.parse('acme'), node: NodeName.parse('node-1'), protocol: 'canton' },
-    ...{ slot: Slot.parse('2026-11-01T00:00:00Z'), fence: Fence.parse(1), role: 'participant', predecessors: [] },
-    ...{ component: ComponentName.parse(`at-${source.id}`), prefix: 'sets/node-1/runs/2026-11-01T00:00:00Z/1/' },
+    network: NetworkName.parse('acme'),
+    node: NodeName.parse('node-1'),
+    protocol: 'canton',
+    slot: Slot.parse('2026-11-01T00:00:00Z'),
+    fence: Fence.parse(1),
+    role: 'participant',
+    predecessors: [],
+    component: ComponentName.parse(`at-${source.id}`),
+    prefix: 'sets/node-1/runs/2026-11-01T00:00:00Z/1/',
   },
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
+import { createEc2Deps } from '../../../src/aws/volumes/deps.ts';
 import { createEbsJanitor } from '../../../src/aws/volumes/janitor.ts';
 import { openEbs } from '../../../src/aws/volumes/open.ts';
-import { createEc2Deps } from '../../../src/aws/volumes/deps.ts';
 import { startEbsSnapshots } from '../../../src/aws/volumes/snapshots.ts';
 import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
@@ -10,7 +10,9 @@ import { parseVolumeReading } from '../../../src/protocols/volumes.ts';
 import { fakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
-const [PARTICIPANT, SEQUENCER, OTHER] = ['vol-0000000a', 'vol-0000000b', 'vol-0000000c'];
+const PARTICIPANT = 'vol-0000000a';
+const SEQUENCER = 'vol-0000000b';
+const OTHER = 'vol-0000000c';
 const attempt = { network: 'acme', node: 'node-1', slot: 'slot-1', fence: 1 };
 const reading = { status: 'known', role: 'participant', identity: null, counters: [] };
 
@@ -71,8 +73,16 @@ describe('snapshots of EBS volumes', () => {
     expect([told, pauses]).toEqual([[`snapshot of ${PARTICIPANT}: pending, 40%`], [10]]);
     const facts = Object.fromEntries(Object.entries(file?.notes ?? {}).map(([name, text]) => [`db.${name}`, text]));
     expect(findEbsVolume({ facts }, 'db')).toEqual({
-      ...{ id: PARTICIPANT, region: 'eu-central-1', zone: 'eu-central-1a', instance: 'i-00000001', device: '/dev/sdf' },
-      ...{ type: 'gp3', gibibytes: 500, iops: 3000, throughput: 125, key: KEY },
+      id: PARTICIPANT,
+      region: 'eu-central-1',
+      zone: 'eu-central-1a',
+      instance: 'i-00000001',
+      device: '/dev/sdf',
+      type: 'gp3',
+      gibibytes: 500,
+      iops: 3000,
+      throughput: 125,
+      key: KEY,
     });
     expect(listSetKmsKeys(facts)).toEqual([KEY]);
     expect(parseVolumeReading(file?.bytes ?? Buffer.of())).toEqual(reading);
@@ -162,7 +172,9 @@ describe('the janitor of EBS snapshots', () => {
     expect(await janitor.remove(snapshot)).toBe('busy');
     ec2.refuse = () => undefined;
     expect([await janitor.remove(snapshot), await janitor.remove(snapshot), ec2.snapshots.size]).toEqual([
-      ...[undefined, undefined, 0],
+      undefined,
+      undefined,
+      0,
     ]);
   });
 });

@@ -103,7 +103,9 @@ describe('the chain of a consortium', () => {
       provider: 'quorum',
       history: [
         {
-          ...{ file: '2026-11-24T06:00:00Z-block-0-7.rlp.zst', canonical_chain: true, raftSwapFile: false },
+          file: '2026-11-24T06:00:00Z-block-0-7.rlp.zst',
+          canonical_chain: true,
+          raftSwapFile: false,
           start_block: { block: 0, hash: hashes[0], parent_hash: `0x${'0'.repeat(64)}` },
           end_block: { block: 7, hash: hashes[7], parent_hash: hashes[6] },
         },

@@ -32,12 +32,17 @@ beforeEach(async () => {
   const keys = newKeys();
   await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   const of = (block: number) => ({
-    ...{ block, hash: chain.hashes[block] },
+    block,
+    hash: chain.hashes[block],
     parent_hash: chain.hashes[block - 1] ?? `0x${'0'.repeat(64)}`,
   });
   const entry = ([start, end]: readonly [number, number]) => ({
-    ...{ file: `2025-01-0${start + 1}T00:00:00Z-block-${start}-${end}.rlp`, date: '2025-01-01', raftSwapFile: false },
-    ...{ canonical_chain: true, start_block: of(start), end_block: of(end) },
+    file: `2025-01-0${start + 1}T00:00:00Z-block-${start}-${end}.rlp`,
+    date: '2025-01-01',
+    raftSwapFile: false,
+    canonical_chain: true,
+    start_block: of(start),
+    end_block: of(end),
   });
   told = {
     history: (

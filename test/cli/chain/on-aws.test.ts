@@ -24,7 +24,9 @@ describe('backup of a chain that is deployed', () => {
     here = await chainCli(20);
     await here.configure(`aws: { account: '${DEPLOYMENT.account}', region: ${DEPLOYMENT.region} }\n`);
     Object.assign(process.env, {
-      ...{ AWS_ENDPOINT_URL_SFN: fake.endpoint, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+      AWS_ENDPOINT_URL_SFN: fake.endpoint,
+      AWS_ACCESS_KEY_ID: 'key',
+      AWS_SECRET_ACCESS_KEY: 'secret',
       AWS_EC2_METADATA_DISABLED: 'true',
     });
   });
@@ -43,15 +45,22 @@ describe('backup of a chain that is deployed', () => {
     };
     const first = await here.cli('backup', '--slot', '2026-11-24T06:00:00Z');
     expect(first.json()).toMatchObject({
-      ...{ code: 'SEALED', node: 'consortium', seq: 1, left: 0, head: { number: 19 } },
+      code: 'SEALED',
+      node: 'consortium',
+      seq: 1,
+      left: 0,
+      head: { number: 19 },
       execution: expect.stringContaining(':execution:ledgerhold-acme_consortium:consortium-2026-11-24T060000Z-'),
     });
     expect(first.stderr).toContain('Claim the slot');
     const [started] = fake.executions.values();
     expect(JSON.parse(started?.input ?? '')).toEqual({
       run: {
-        ...{ network: 'acme', node: 'consortium', protocol: 'ethereum' },
-        ...{ slot: '2026-11-24T06:00:00Z', reason: 'manual' },
+        network: 'acme',
+        node: 'consortium',
+        protocol: 'ethereum',
+        slot: '2026-11-24T06:00:00Z',
+        reason: 'manual',
       },
     });
     const again = await here.cli('backup', '--slot', '2026-11-24T06:00:00Z');
@@ -73,11 +82,19 @@ test.each([
   [{ env: 'RPC' }, undefined],
 ])('a chain with a node at %j runs on AWS: %j', (rpc, expected) => {
   const config = Config.parse({
-    ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' }, aws: DEPLOYMENT },
+    network: 'acme',
+    vault: { folder: 'v' },
+    encryption: 'none',
+    signing: { kms: 'k' },
+    aws: DEPLOYMENT,
     nodes: [
       {
-        ...{ name: 'consortium', protocol: 'ethereum', client: 'geth', enabled: true },
-        ...{ monitor: { rpc: 'http://10.0.0.1:8545' }, validators: [{ name: 'bank-a', rpc }] },
+        name: 'consortium',
+        protocol: 'ethereum',
+        client: 'geth',
+        enabled: true,
+        monitor: { rpc: 'http://10.0.0.1:8545' },
+        validators: [{ name: 'bank-a', rpc }],
       },
     ],
   });

@@ -30,8 +30,13 @@ test('a record that names another compression than its file in a folder has is w
     await writeFile(join(folder, key), vault.objects.get(key) ?? '');
     const view = { begin: () => {}, update: () => {}, end: () => {}, fail: () => {}, close: async () => {} };
     const shell = {
-      ...{ signal: AbortSignal.any([]), note: () => {}, warn: () => {}, progress: async () => view },
-      ...{ cwd: folder, env: {}, flags: { config: 'none' } },
+      signal: AbortSignal.any([]),
+      note: () => {},
+      warn: () => {},
+      progress: async () => view,
+      cwd: folder,
+      env: {},
+      flags: { config: 'none' },
     };
     const prove = deepChain(shell as unknown as CliContext, { url: pathToFileURL(folder).href } as Vault);
     expect(await prove([record])).toEqual([]);
@@ -73,7 +78,10 @@ test('the genesis is held against the block 0 that the history has now, not agai
     const bytes = Buffer.concat(await sealedChain([block, block]));
     await writeFile(join(folder, name), bytes);
     await vault.putOnce(getChainFileKey(CHAIN_NODE, name), bytes);
-    const { first, last } = await verifyChainFile(join(folder, name), { rule: 'auto', keccak: await createKeccak256() });
+    const { first, last } = await verifyChainFile(join(folder, name), {
+      rule: 'auto',
+      keccak: await createKeccak256(),
+    });
     const file = { name, size: bytes.length, sha256: sha256(bytes), compression: 'none', blockBytes: bytes.length };
     return {
       network: 'acme',
@@ -86,14 +94,18 @@ test('the genesis is held against the block 0 that the history has now, not agai
   }
   try {
     const validators = all.slice(0, 4);
-    const [real, forged] = [await stored('real.rlp', validators), await stored('forged.rlp', all.slice(4))];
+    const real = await stored('real.rlp', validators);
+    const forged = await stored('forged.rlp', all.slice(4));
     const extra = RLP.encode([new Uint8Array(32), validators.map(({ address }) => address), [], 0, []]);
     const genesis = { config: { qbft: {} }, extraData: Buffer.from(extra).toString('hex') };
     await writeFile(join(folder, 'genesis.json'), JSON.stringify(genesis));
     const rpc = 'http://127.0.0.1:8545';
     const node = { name: CHAIN_NODE, protocol: 'ethereum', client: 'besu', restore: { genesis: './genesis.json' } };
     const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
-    const keys = { encryption: { recipients: [(await generateAgeIdentity()).recipient] }, signing: { keyFile: './key.pem' } };
+    const keys = {
+      encryption: { recipients: [(await generateAgeIdentity()).recipient] },
+      signing: { keyFile: './key.pem' },
+    };
     const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
     await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
     const warn = (line: string) => expect(line).toBe('');

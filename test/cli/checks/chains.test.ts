@@ -70,7 +70,8 @@ async function complaints(env: Readonly<Record<string, string>> = {}) {
 
 describe('doctor', () => {
   test('finds nothing wrong with a chain whose nodes agree, and says on what', async () => {
-    const [monitor, one] = [await node(), await node()];
+    const monitor = await node();
+    const one = await node();
     await configure(monitor.url, [one.url]);
     const { exit, told, findings } = await complaints();
     expect({ exit, told }).toEqual({ exit: 0, told: '' });
@@ -83,7 +84,8 @@ describe('doctor', () => {
   });
 
   test('says how far back a pruned monitor reaches, and whether that is enough', async () => {
-    const [monitor, one] = [await node(), await node()];
+    const monitor = await node();
+    const one = await node();
     await configure(monitor.url, [one.url]);
     for (let number = 1; number < 37; number++) monitor.spoil(number, 'pruned');
     expect(await complaints()).toMatchObject({
@@ -93,7 +95,9 @@ describe('doctor', () => {
   });
 
   test('names a validator that was wiped, before and after the first backup', async () => {
-    const [monitor, one, wiped] = [await node(), await node(), await node()];
+    const monitor = await node();
+    const one = await node();
+    const wiped = await node();
     await configure(monitor.url, [one.url, wiped.url]);
     wiped.setHead(0);
     const before = await complaints();
@@ -108,7 +112,8 @@ describe('doctor', () => {
   });
 
   test('tells a monitor that is behind the history from one of another chain', async () => {
-    const [monitor, one] = [await node(), await node()];
+    const monitor = await node();
+    const one = await node();
     await configure(monitor.url, [one.url]);
     expect((await cli(['backup', '--slot', 'first'])).exit).toBe(0);
     monitor.setHead(50);
@@ -130,14 +135,16 @@ describe('doctor', () => {
     ['of another client', '{"config":{"raft":true,"ibft2":{}}}', 'is for besu (config.ibft2)'],
     ['of another network', '{"config":{},"gasLimit":"0x1234567"}', 'belongs to another network: gasLimit'],
   ])('ends with 2 for a genesis file %s', async (_, text, what) => {
-    const [monitor, one] = [await node(), await node()];
+    const monitor = await node();
+    const one = await node();
     await configure(monitor.url, [one.url], 'restore: { genesis: ./genesis.json }');
     if (text !== undefined) await writeFile(join(cwd, 'genesis.json'), text);
     expect(await complaints()).toMatchObject({ exit: 2, told: expect.stringContaining(what) });
   });
 
   test('counts one node with two addresses once, and says so, also where the addresses are secrets', async () => {
-    const [monitor, one] = [await node(), await node()];
+    const monitor = await node();
+    const one = await node();
     const twin = `${one.url.replace('127.0.0.1', 'LOCALHOST')}/`;
     await configure(monitor.url, [one.url, twin]);
     const refused = await cli(['doctor']);
@@ -168,7 +175,8 @@ describe('a node that asks who calls', () => {
     ['user and password beside its address', BASIC, 'URL, auth: { user: app, password: { env: PASSWORD } }'],
     ['a token in a file', 'Bearer s3cret-of-ours', 'URL, auth: { bearer: { file: ./token } }'],
   ])('is read with %s, and nothing of them is told', async (_, header, rpc) => {
-    const [behind, one] = [await node(), await node()];
+    const behind = await node();
+    const one = await node();
     await using gate = await guarded(behind.url, header);
     await writeFile(join(cwd, 'token'), 's3cret-of-ours\n');
     const env = { PASSWORD: 's3cret-of-ours', ADDRESS: gate.origin.replace('//', '//app:s3cret-of-ours@') };

@@ -4,7 +4,8 @@ import { splice } from '../../../src/protocols/splice/splice.ts';
 
 const PARTICIPANT = `PAR::p::1220${'0'.repeat(64)}`;
 const known = (role: string, name: string, value: string, identity: string | null = null) => ({
-  ...{ component: role, role },
+  component: role,
+  role,
   reading: {
     status: 'known' as const,
     role,

@@ -24,7 +24,8 @@ test('a node that AWS does not drill is a warning, with what to do', async () =>
   expect(await found(', drills: { every: 30 days }')).toEqual([
     { level: 'ok', text: 'in-rds' },
     {
-      ...{ level: 'warn', text: 'AWS does not drill dumped, which has no database in RDS' },
+      level: 'warn',
+      text: 'AWS does not drill dumped, which has no database in RDS',
       remedy: expect.stringMatching(/ledgerhold drill --node dumped.*`open: true`/),
     },
   ]);

@@ -5,7 +5,8 @@ import { machineCheck } from '../../../src/features/doctor/machine.ts';
 test('doctor names a risk once, with all nodes that have it', async () => {
   const nodeNamed = (name: string, host: string) => ({
     node: { name, protocol: 'canton', components: {} },
-    ...{ components: [], protocol: { laws: [] } },
+    components: [],
+    protocol: { laws: [] },
     databases: new Map([['participant', { url: `postgres://u@${host}:5432/d` }]]),
   });
   const context = {

@@ -7,13 +7,14 @@ import { expect, test } from '@jest/globals';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { replicasCheck } from '../../../src/features/doctor/replicas.ts';
 import { connectReplica } from '../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 
 test('doctor fails if the replica of a Lightning node does not answer, or the node runs and is not connected to it', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-replica-check-'));
-  const [nodeKey, key] = [generatePrivateKey(), generatePrivateKey()];
+  const nodeKey = generatePrivateKey();
+  const key = generatePrivateKey();
   const findings = () =>
     replicasCheck.run({
       nodes: [{ node: { name: 'shop', protocol: 'lightning', folder } }],
@@ -25,7 +26,9 @@ test('doctor fails if the replica of a Lightning node does not answer, or the no
     const { port } = replica;
     try {
       await writeSettings(folder, {
-        ...{ node: 'alice', key: nodeKey, lease: 1 },
+        node: 'alice',
+        key: nodeKey,
+        lease: 1,
         replica: { host: '127.0.0.1', port, pin: computePin(key) },
       });
       expect(await findings()).toEqual([]);

@@ -24,7 +24,8 @@ describeWhereKnown('postgres install', () => {
       return { part: 'server', version, folder: join(cwd, `postgres/server-${version}`), kept: true };
     });
     for (const { folder } of installed) await mkdir(folder, { recursive: true });
-    const [both, newest] = [await install('16', '18', '--json'), await install('18')];
+    const both = await install('16', '18', '--json');
+    const newest = await install('18');
     expect([both.exit, both.json()]).toEqual([0, { ok: true, code: 'INSTALLED', installed }]);
     expect(newest.stdout).toContain('was there');
     expect(newest.stdout).not.toContain('ICU');

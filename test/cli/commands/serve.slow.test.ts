@@ -82,7 +82,8 @@ notify:
     const config = await configFor('once', '1 week');
     const { status, json } = await once(config);
     expect({ status, code: json.code, nodes: json['nodes'] }).toMatchObject({
-      ...{ status: 0, code: 'SERVED' },
+      status: 0,
+      code: 'SERVED',
       nodes: [{ node: 'validator-1', state: 'done', outcome: 'sealed', set: 'validator-1/1', verdict: 'proven' }],
     });
     expect(heard().map(({ path }) => path)).toEqual(['/ping']);
@@ -118,14 +119,18 @@ notify:
     expect(more).toEqual([]);
     expect(call).toMatchObject({ path: '/hook', signature: signed('shared', call?.timestamp ?? '', call?.body ?? '') });
     expect(JSON.parse(call?.body ?? '')).toMatchObject({
-      ...{ alarm: 'RUN_FAILED', state: 'raised', node: 'validator-1', network: 'acme' },
+      alarm: 'RUN_FAILED',
+      state: 'raised',
+      node: 'validator-1',
+      network: 'acme',
       error: { name: 'NoSuchDatabase' },
     });
     expect((await readFile(join(world.folder, 'told'), 'utf8')).split('\n')).toContain(call?.body);
 
     expect((await once(config)).status).toBe(0);
     expect(heard().map(({ path, body }) => (path === '/hook' ? JSON.parse(body).state : path))).toEqual([
-      ...['cleared', '/ping'],
+      'cleared',
+      '/ping',
     ]);
   });
 
@@ -162,7 +167,9 @@ notify:
         await remount('rw');
         expect((await once(config)).status).toBe(0);
         expect(heard().map(({ path, body }) => (path === '/hook' ? JSON.parse(body).state : path))).toEqual([
-          ...['raised', 'cleared', '/ping'],
+          'raised',
+          'cleared',
+          '/ping',
         ]);
       });
     });

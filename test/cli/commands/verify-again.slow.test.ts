@@ -13,7 +13,8 @@ const RUNS = 205;
 let cwd = '';
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-again-'));
-  const [vault, keys] = [new MemoryVault(), newKeys()];
+  const vault = new MemoryVault();
+  const keys = newKeys();
   const history = new ToyHistory(vault, keys.signer);
   for (let run = 0; run < RUNS; run++) await history.seal(Buffer.from(`${run}`));
   for (const [key, bytes] of vault.objects) {

@@ -46,7 +46,8 @@ describe('verify of a vault with members', () => {
   test('names what is wrong with one, under it and in the answer, and ends with 1', async () => {
     const whole = await readFile(join(cwd, receipt));
     await writeFile(join(cwd, receipt), '{}');
-    const [{ exit, stdout }, json] = [await prove(), (await prove('--json')).json()];
+    const { exit, stdout } = await prove();
+    const json = (await prove('--json')).json();
     await writeFile(join(cwd, receipt), whole);
     expect(stdout).toMatch(
       /^violated {2}member bank-b {2}1 receipts, 0 proofs\n {10}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,

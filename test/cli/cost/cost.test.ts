@@ -5,7 +5,7 @@ import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT, SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
@@ -49,9 +49,22 @@ async function setOf(gibibytes: number): Promise<void> {
     const { network, node, slot, fence, component } = order;
     const body = toCanonicalBytes(
       SnapshotReference.parse({
-        ...{ format: 'ledgerhold/rds-snapshot/1', network, node, slot, fence, component, kind: 'instance' },
-        ...{ id: 'one', arn: 'arn:one', source: 'app-db', sourceArn: 'arn:app-db', engine: 'postgres' },
-        ...{ engineVersion: '15.4', createdAt: captured.startedAt, allocatedGibibytes: gibibytes, kmsKey: null },
+        format: 'ledgerhold/rds-snapshot/1',
+        network,
+        node,
+        slot,
+        fence,
+        component,
+        kind: 'instance',
+        id: 'one',
+        arn: 'arn:one',
+        source: 'app-db',
+        sourceArn: 'arn:app-db',
+        engine: 'postgres',
+        engineVersion: '15.4',
+        createdAt: captured.startedAt,
+        allocatedGibibytes: gibibytes,
+        kmsKey: null,
         tags: buildSnapshotTags(order, []),
         settings: { securityGroups: [], multiAz: false, iamAuthentication: false, deletionProtection: true },
       }),
@@ -72,7 +85,12 @@ describe('the cost that plan prints', () => {
   test('is that of the network’s own config, line by line, with what was assumed and whose prices they are', async () => {
     const cost = await planned();
     expect(cost.lines.map(({ what }) => what)).toEqual([
-      ...['Step Functions', 'Lambda', 'KMS', 'Secrets Manager', 'CloudWatch', 'RDS snapshots'],
+      'Step Functions',
+      'Lambda',
+      'KMS',
+      'Secrets Manager',
+      'CloudWatch',
+      'RDS snapshots',
     ]);
     expect(cost.total).toBeCloseTo(
       cost.lines.reduce((sum, { dollars }) => sum + dollars, 0),
@@ -162,7 +180,8 @@ members:
       payer: 'network',
       backfill: expect.closeTo(bytes / 1000, 3),
     });
-    const [vault, clock] = [createFolderVault(join(chain.cwd, 'vault')), { now: () => new Date() }];
+    const vault = createFolderVault(join(chain.cwd, 'vault'));
+    const clock = { now: () => new Date() };
     const registry = { vault, clock, network: NetworkName.parse('acme'), by: 'a test' };
     const bucket = { bucket: 'bank-b-files', region: 'us-east-1', account: '333333333333' };
     await updateMember(registry, 'bank-b', { what: 'register', destination: { kind: 'bucket', ...bucket } });

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Spool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
+import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 test('lightning status raises an alarm while changes are only in the spool', async () => {

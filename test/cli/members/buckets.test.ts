@@ -54,10 +54,8 @@ describe('a member’s bucket on AWS, delivered to from one machine', () => {
     expect(asked?.args[0].input).toMatchObject({ RoleArn: ROLE, RoleSessionName: 'ledgerhold-bank-a' });
     const { Statement } = JSON.parse(asked?.args[0].input.Policy ?? '');
     expect(Statement[0].Resource).toEqual([
-      ...[
-        'arn:aws:s3:::bank-a/ledgerhold/acme/bank-a/*',
-        'arn:aws:s3:::bank-a/ledgerhold/acme/bank-a.outside/canary.txt',
-      ],
+      'arn:aws:s3:::bank-a/ledgerhold/acme/bank-a/*',
+      'arn:aws:s3:::bank-a/ledgerhold/acme/bank-a.outside/canary.txt',
     ]);
     // The role's own policy says which key of the vault it may use: here nobody knows its ARN.
     expect(Statement.at(-1)).toMatchObject({ Action: ['kms:Decrypt'], Resource: [`arn:aws:kms:*:${US}:key/*`] });

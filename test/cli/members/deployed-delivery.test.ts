@@ -7,7 +7,7 @@ import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { isDeliveryDue } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { updateMember, readMember } from '../../../src/vault/members/members.ts';
+import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { DEPLOYMENT } from '../../support/cli/on-aws.ts';
@@ -39,7 +39,9 @@ beforeEach(async () => {
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
   Object.assign(process.env, {
-    ...{ AWS_ENDPOINT_URL_SFN: fake.endpoint, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+    AWS_ENDPOINT_URL_SFN: fake.endpoint,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_EC2_METADATA_DISABLED: 'true',
   });
 });
@@ -186,7 +188,8 @@ describe('members of a deployed network', () => {
     await check([]);
     expect((await cli('members', 'add', 'bank-b', '--deliver')).json()).toMatchObject({ code: 'ACTIVE' });
     expect((await cli('deliver')).json()).toMatchObject({
-      ...{ code: 'DELIVERED', execution: expect.stringContaining('Deliveries') },
+      code: 'DELIVERED',
+      execution: expect.stringContaining('Deliveries'),
       members: [{ member: 'bank-b', outcome: 'whole' }],
     });
   });

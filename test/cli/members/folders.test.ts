@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { ownOf, takeUpReturned } from '../../../src/features/members/deliver-now.ts';
 import { refuseFolder } from '../../../src/features/members/folders.ts';
 import type { OpenRegistry } from '../../../src/features/members/members.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 let home: string;
@@ -17,7 +17,10 @@ afterEach(() => rm(home, { recursive: true }));
 
 async function registered(config: object = {}): Promise<OpenRegistry> {
   const { registry } = deliveryWorld();
-  await updateMember(registry, 'bank-a', { what: 'register', destination: { kind: 'folder', path: join(home, 'share') } });
+  await updateMember(registry, 'bank-a', {
+    what: 'register',
+    destination: { kind: 'folder', path: join(home, 'share') },
+  });
   return { ...registry, loaded: { config: { vault: {}, ...config }, path: (path: string) => path } } as never;
 }
 

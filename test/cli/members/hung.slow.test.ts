@@ -32,8 +32,11 @@ afterEach(async () => {
 function deliver(haste: number) {
   const preload = pathToFileURL(join(import.meta.dirname, '../../support/hung-disk.mjs')).href;
   const env = {
-    ...{ ...process.env, NODE_OPTIONS: `--import ${preload}`, HASTE: String(haste) },
-    ...{ HUNG: join(world.cwd, 'bank-hung'), PIPE: join(world.cwd, 'pipe') },
+    ...process.env,
+    NODE_OPTIONS: `--import ${preload}`,
+    HASTE: String(haste),
+    HUNG: join(world.cwd, 'bank-hung'),
+    PIPE: join(world.cwd, 'pipe'),
   };
   const child = spawn(process.execPath, [PROGRAM, 'deliver', '--json'], { cwd: world.cwd, env });
   running = child;

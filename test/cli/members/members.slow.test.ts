@@ -44,7 +44,8 @@ describe('members of a network on one machine', () => {
     expect((await cli('deliver')).json()).toMatchObject({ code: 'NOBODY_TO_DELIVER_TO' });
     expect((await cli('members', 'resume', 'bank-a')).json()).toMatchObject({ code: 'ACTIVE' });
     expect((await cli('deliver')).json()).toMatchObject({
-      ...{ ok: true, code: 'DELIVERED' },
+      ok: true,
+      code: 'DELIVERED',
       members: [{ member: 'bank-a', outcome: 'whole', totals: { files: 3, unproven: 0 } }],
     });
     expect((await verified('bank-a')).json()).toMatchObject({ ok: true, code: 'PROVEN' });
@@ -203,7 +204,8 @@ describe('members of a network on one machine', () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a');
     await writeFile(join(world.cwd, 'vault/members/bank-a/00000002.json'), '{}');
     expect((await cli('status')).json()).toMatchObject({
-      ...{ code: 'DAMAGED', members: [{ member: 'bank-a', state: 'unreadable' }] },
+      code: 'DAMAGED',
+      members: [{ member: 'bank-a', state: 'unreadable' }],
     });
   });
 
@@ -254,8 +256,17 @@ describe('members of a network on one machine', () => {
     const signer = await createKeyFileSigner(join(world.cwd, 'signing-key.pem'));
     const fault = { name: 'TAMPERED', key: 'format.json' };
     await appendReadBack({ vault, clock: { now: () => now }, signer }, member, await loadReadBacks(vault, member), {
-      ...{ destination: 'a', at: Instant.parse(now.toISOString()), day: 20_758, receipts: 1, whole: false, after: '' },
-      ...{ objects: 0, bytes: 0, unread: 0, newlyProven: 0, fault },
+      destination: 'a',
+      at: Instant.parse(now.toISOString()),
+      day: 20_758,
+      receipts: 1,
+      whole: false,
+      after: '',
+      objects: 0,
+      bytes: 0,
+      unread: 0,
+      newlyProven: 0,
+      fault,
     });
     const told = (await cli('members', 'receipts', 'bank-a', '--out', 'given')).json();
     expect(told).toMatchObject({ proofs: [{ key: 'proofs/bank-a/00000001.json', document: { fault } }] });
@@ -305,7 +316,8 @@ describe('members of a network on one machine', () => {
   /** The program itself: the SDK takes a line's errors for none of its own where they are of another realm than a test's. */
   const built = async (...args: string[]) => {
     const ended = await promisify(execFile)(process.execPath, [PROGRAM, ...args, '--json'], {
-      ...{ cwd: world.cwd, env: process.env },
+      cwd: world.cwd,
+      env: process.env,
     }).catch((error: { code: number; stdout: string }) => error);
     const last = ended.stdout.trimEnd().split('\n').at(-1) ?? '';
     return { exit: 'code' in ended ? ended.code : 0, json: JSON.parse(last) as object };
@@ -351,7 +363,9 @@ describe('members of a network on one machine', () => {
       await cli('members', 'add', 'bank-b', '--folder', 'bank-b');
       const found = await built('members', 'check');
       expect(found.json).toMatchObject({
-        ...{ ok: false, code: 'NOT_CHECKED', members: [{ member: 'bank-b', state: 'checked' }] },
+        ok: false,
+        code: 'NOT_CHECKED',
+        members: [{ member: 'bank-b', state: 'checked' }],
         unchecked: [{ member: 'bank-a', error: { name: 'MemberUnavailable' } }],
       });
       expect(found.exit).toBe(4);
@@ -359,7 +373,8 @@ describe('members of a network on one machine', () => {
         "members: [ { id: bank-a, account: '444444444444', bucket: b-u-c, region: eu-central-1 } ]\n",
       );
       expect((await cli('members', 'check', 'bank-a')).json()).toMatchObject({
-        ...{ code: 'CHECK_FAILED', members: [{ check: { faults: [{ name: 'ANOTHER_OWNER' }] } }] },
+        code: 'CHECK_FAILED',
+        members: [{ check: { faults: [{ name: 'ANOTHER_OWNER' }] } }],
       });
     } finally {
       process.env = before;

@@ -36,7 +36,10 @@ describe('the operator sets of a member', () => {
   test('that it pauses, which suspends nothing, and goes on with exactly what is missing', async () => {
     await cli('deliver');
     expect((await cli('members', 'set', 'bank-a', '--no-target')).json()).toMatchObject({
-      ...{ ok: true, code: 'CHECKED', environmentBackupTarget: false, fault: null },
+      ok: true,
+      code: 'CHECKED',
+      environmentBackupTarget: false,
+      fault: null,
     });
     await sealAnother();
     expect((await cli('deliver')).json()).toMatchObject({ code: 'NOBODY_TO_DELIVER_TO' });

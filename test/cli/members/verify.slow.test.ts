@@ -53,7 +53,8 @@ if (binary === undefined) {
     async function verify(id: string, ...args: string[]) {
       const before = { ...process.env };
       Object.assign(process.env, {
-        ...{ AWS_ACCESS_KEY_ID: members[id]?.accessKeyId, AWS_SECRET_ACCESS_KEY: members[id]?.secretAccessKey },
+        AWS_ACCESS_KEY_ID: members[id]?.accessKeyId,
+        AWS_SECRET_ACCESS_KEY: members[id]?.secretAccessKey,
       });
       try {
         return await runCli(
@@ -121,7 +122,10 @@ if (binary === undefined) {
       const client = createS3Client({ ...server, ...(members[id] && { credentials: members[id] }) });
       const bucket = `arn:aws:s3:::${id}`;
       const allow = (who: string, Action: string, Resource: string | string[]) => ({
-        ...{ Effect: 'Allow', Principal: { AWS: [who] }, Action, Resource },
+        Effect: 'Allow',
+        Principal: { AWS: [who] },
+        Action,
+        Resource,
       });
       const Policy = JSON.stringify({
         Version: '2012-10-17',

@@ -98,7 +98,9 @@ describe('a witness on one machine', () => {
   test('that takes chain files after all gets those alone, and then has a whole share', async () => {
     expect((await cli('members', 'set', 'bank-a')).json()).toMatchObject({ error: { name: 'UsageError' } });
     expect((await cli('members', 'set', 'bank-a', '--chain-files')).json()).toMatchObject({
-      ...{ ok: true, code: 'ACTIVE', chainFiles: true },
+      ok: true,
+      code: 'ACTIVE',
+      chainFiles: true,
     });
     expect((await cli('deliver')).json()).toMatchObject({
       members: [{ outcome: 'whole', objects: 3, totals: { files: 3 } }],

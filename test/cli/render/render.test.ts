@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { Interrupted } from '../../../src/cli/exit-codes.ts';
-import { toFailureJson, formatFailure } from '../../../src/cli/render/failure.ts';
+import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
 import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
 import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';
 import { captureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
-import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {
   const left = {

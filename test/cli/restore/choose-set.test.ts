@@ -63,7 +63,10 @@ describe('the set that a restore takes', () => {
   test('is the newest that is sound; that its bytes were not read is said', async () => {
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
-      ...{ exit: 0, code: 'PLANNED', set: 'toy-1/3', passedOver: [] },
+      exit: 0,
+      code: 'PLANNED',
+      set: 'toy-1/3',
+      passedOver: [],
       bytes: 'not read; apply proves them while it restores',
     });
   });
@@ -72,7 +75,8 @@ describe('the set that a restore takes', () => {
     await damage('sets/toy-1/manifests/00000003.json', at);
     const { exit, json } = await plan();
     expect({ exit, ...json() }).toMatchObject({
-      ...{ exit: 0, set: 'toy-1/2' },
+      exit: 0,
+      set: 'toy-1/2',
       passedOver: [{ id: 'toy-1/3', why: [expect.stringMatching(/^damaged: .*00000003/)] }],
     });
     expect(JSON.stringify(json())).not.toMatch(/NaN|forks/);
@@ -87,7 +91,8 @@ describe('the set that a restore takes', () => {
     await damage(`sets/toy-1/runs/${SLOTS[2]}/1/app.bin`, 3);
     expect((await plan()).json()).toMatchObject({ set: 'toy-1/3' });
     expect((await plan('--full')).json()).toMatchObject({
-      ...{ set: 'toy-1/2', bytes: 'proved' },
+      set: 'toy-1/2',
+      bytes: 'proved',
       passedOver: [{ id: 'toy-1/3', why: [expect.stringMatching(/^damaged: the bytes of .*app.bin/)] }],
     });
     expect((await plan('--full', '--set', '3')).json()).toMatchObject({ code: 'NO_SAFE_SET' });

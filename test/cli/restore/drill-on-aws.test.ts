@@ -31,7 +31,9 @@ beforeEach(async () => {
   await writeFile(join(folder, 'ledgerhold.yaml'), configOf(', drills: { every: 30 days }'));
   fake = await fakeStepFunctions(buildStateMachineArn(aws, getDrillMachineName('toy-net')));
   Object.assign(process.env, {
-    ...{ AWS_ENDPOINT_URL_SFN: fake.endpoint, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+    AWS_ENDPOINT_URL_SFN: fake.endpoint,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_EC2_METADATA_DISABLED: 'true',
   });
 });
@@ -46,14 +48,23 @@ const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) =>
   const at = '2026-11-01T00:00:00.000Z';
   const steps = [{ name: 'restore the snapshots', milliseconds: 1_200_000, outcome, text: 'any' }];
   return recordDrill(createFolderVault(join(folder, 'vault')), newKeys().signer, {
-    ...{ format: 'ledgerhold/drill/1', network: 'toy-net', node: 'toy-1', set: 'toy-1/1', manifest: 'a'.repeat(64) },
-    ...{ startedAt: at, endedAt: at, outcome, steps, rtoMilliseconds },
+    format: 'ledgerhold/drill/1',
+    network: 'toy-net',
+    node: 'toy-1',
+    set: 'toy-1/1',
+    manifest: 'a'.repeat(64),
+    startedAt: at,
+    endedAt: at,
+    outcome,
+    steps,
+    rtoMilliseconds,
   } as Parameters<typeof recordDrill>[2]);
 };
 
 const notes: string[] = [];
 const drilled = (asked: Parameters<typeof drillIfDeployed>[1] = {}) => {
-  const [clock, signal] = [{ now: () => new Date() }, new AbortController().signal];
+  const clock = { now: () => new Date() };
+  const signal = new AbortController().signal;
   const flags = { config: 'ledgerhold.yaml', json: false, quiet: false };
   const note = (line: string) => void notes.push(line);
   return drillIfDeployed({ flags, cwd: folder, env: {}, clock, signal, note } as unknown as CliContext, asked);

@@ -6,7 +6,7 @@ import type { FailoverPlan } from '../../../src/core/replication/failover-plan.t
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { recordFailoverMoves, recordRestoreMoves } from '../../../src/features/restore/plan/guard/moves.ts';
 import { keepRestore } from '../../../src/features/restore/plan/record.ts';
-import { loadConfig, getNode } from '../../../src/features/shared/config.ts';
+import { getNode, loadConfig } from '../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { type DeployedNetwork, deployNetwork } from '../../support/restore/deployed-rds.ts';

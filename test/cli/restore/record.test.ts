@@ -26,10 +26,13 @@ afterEach(() => rm(folder, { recursive: true }));
 /** Runs commands, each `<act> <set> <component>`. Resolves to those that the vault has an entry for. */
 async function recorded(commands: readonly string[]): Promise<string[]> {
   const shell = {
-    ...{ cwd: folder, env: {}, flags: { config: 'ledgerhold.yaml' } },
+    cwd: folder,
+    env: {},
+    flags: { config: 'ledgerhold.yaml' },
     clock: { now: () => new Date('2026-11-02T00:00:00Z') },
   } as unknown as CliContext;
-  const [loaded, vault] = [await loadConfig(shell), createFolderVault(join(folder, 'vault'))];
+  const loaded = await loadConfig(shell);
+  const vault = createFolderVault(join(folder, 'vault'));
   for (const command of commands) {
     const [act, set, component = ''] = command.split(' ');
     const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;

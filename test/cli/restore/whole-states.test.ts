@@ -57,7 +57,12 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
         app: reading('app', 'ingested-offset', 10 * index + 5),
         participant: reading('participant', 'ledger-end', 10 * index + 7),
       };
-      const world = { vault: createFolderVault(join(folder, 'vault')), keys, protocol: canton, now: () => new Date(slot) };
+      const world = {
+        vault: createFolderVault(join(folder, 'vault')),
+        keys,
+        protocol: canton,
+        now: () => new Date(slot),
+      };
       await backupToy(world, slot, { node: NodeName.parse('bank'), protocol: 'canton', components }, readings);
     }
   });
@@ -65,13 +70,18 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
 
   test('and takes older sets instead of those that cannot be read, unless the whole vault cannot', async () => {
     const shell = {
-      ...{ cwd: folder, env: {}, flags: { config: 'ledgerhold.yaml' }, signal: AbortSignal.any([]), note: () => {} },
+      cwd: folder,
+      env: {},
+      flags: { config: 'ledgerhold.yaml' },
+      signal: AbortSignal.any([]),
+      note: () => {},
       clock: { now: () => new Date('2026-11-02T00:00:00Z') },
     } as unknown as CliContext;
     const loaded = await loadConfig(shell);
     const vault = createFolderVault(join(folder, 'vault'));
     const configured = configuredParts(loaded);
-    const [laws, publicKeys] = [lawsOf(configured), [await readFile(join(folder, 'own.pem'), 'utf8')]];
+    const laws = lawsOf(configured);
+    const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
     const prove = { vault, publicKeys, protocolNamed: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
     const found = await survey(shell, loaded, configured, lost, { ...prove, accept: [], now: shell.clock.now() });
@@ -81,7 +91,10 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
         yield* vault.read(key, range);
       };
       const { decisions } = await chooseWholeStates(shell, found, {
-        ...{ prove: { ...prove, vault: { ...vault, read } }, laws, repairedFirst: [], withRepairs: false },
+        prove: { ...prove, vault: { ...vault, read } },
+        laws,
+        repairedFirst: [],
+        withRepairs: false,
         completed: (parts) => parts,
       });
       return decisions;

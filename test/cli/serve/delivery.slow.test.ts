@@ -26,7 +26,8 @@ const members = async () => (await world.cli('members', 'list')).json()['members
 
 /** What `serve` does for the members, in this process. */
 async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (registry) => registry) {
-  const [notes, raised] = [[] as string[], [] as unknown[]];
+  const notes = [] as string[];
+  const raised = [] as unknown[];
   const note = (text: string) => void notes.push(text);
   const shell = {
     cwd: world.cwd,

@@ -7,7 +7,9 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealNoted } from '../../support/rotation/noted-sets.ts';
 
 test('serve names the sets that are lost with a KMS key, once, and tells when the key is sound again', async () => {
-  const [vault, notices, said] = [new MemoryVault(), [] as Notice[], [] as string[]];
+  const vault = new MemoryVault();
+  const notices = [] as Notice[];
+  const said = [] as string[];
   await sealNoted(vault, 'toy-1', 'one', { kmsKeys: 'key-1' });
   await sealNoted(vault, 'toy-1', 'two', { kmsKeys: 'key-1 key-2' });
   await sealNoted(vault, 'toy-2', 'one', { kmsKeys: 'key-2' });

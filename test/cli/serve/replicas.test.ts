@@ -4,9 +4,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
-import { Spool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
+import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import type { Notice } from '../../../src/features/serve/alarm-board.ts';
 import { served } from '../../../src/features/serve/ports.ts';
 import { checkReplication } from '../../../src/features/serve/replication.ts';
@@ -14,7 +14,8 @@ import { loadConfig } from '../../../src/features/shared/config.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 
-const [nodeKey, key] = [generatePrivateKey(), generatePrivateKey()];
+const nodeKey = generatePrivateKey();
+const key = generatePrivateKey();
 
 test('serve tells once that a Lightning node has no replica, also if it goes on alone, and once that it has', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replicas-'));
@@ -38,15 +39,13 @@ notify: { command: [tee, -a, notices] }
   const spool = Spool.open(getSpoolFolder(folder, 'alice'));
   const signal = AbortSignal.any([]);
   const shell = {
-    ...{
-      cwd,
-      signal,
-      env: process.env,
-      flags: { config: 'ledgerhold.yaml' },
-      clock: { now: () => new Date() },
-      note: () => {},
-      warn: () => {},
-    },
+    cwd,
+    signal,
+    env: process.env,
+    flags: { config: 'ledgerhold.yaml' },
+    clock: { now: () => new Date() },
+    note: () => {},
+    warn: () => {},
   };
   try {
     const { ports } = await served(shell as never, await loadConfig(shell as never));
@@ -57,7 +56,10 @@ notify: { command: [tee, -a, notices] }
     };
     const use = (port: number, policy: Partial<PluginSettings> = {}) =>
       writeSettings(folder, {
-        ...{ node: 'alice', key: nodeKey, lease: 1, ...policy },
+        node: 'alice',
+        key: nodeKey,
+        lease: 1,
+        ...policy,
         replica: { host: '127.0.0.1', port, pin: computePin(key) },
       });
 
@@ -67,7 +69,9 @@ notify: { command: [tee, -a, notices] }
 
     await use((silent.address() as AddressInfo).port, { spool: { afterSeconds: 60, megabytes: 5 } });
     const raised = {
-      ...{ alarm: 'REPLICA_FAILING', node: 'shop', state: 'raised' },
+      alarm: 'REPLICA_FAILING',
+      node: 'shop',
+      state: 'raised',
       what: expect.stringMatching(/replica at 127\.0\.0\.1:\d+ .*\. alice goes on alone after 60 s/),
     };
     expect(await notices()).toMatchObject([raised]);

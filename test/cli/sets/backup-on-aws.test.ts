@@ -38,7 +38,12 @@ describe('backup of a node that is deployed', () => {
     on.fake.onStart = play;
     const { exit, json, stderr } = await cli(['backup', '--slot', 'before-upgrade', '--reason', 'pre-upgrade']);
     expect(json()).toMatchObject({
-      ...{ ok: true, code: 'SEALED', outcome: 'sealed', set: 'toy-1/1', slot: 'before-upgrade', reason: 'pre-upgrade' },
+      ok: true,
+      code: 'SEALED',
+      outcome: 'sealed',
+      set: 'toy-1/1',
+      slot: 'before-upgrade',
+      reason: 'pre-upgrade',
       execution: expect.stringMatching(/:execution:ledgerhold-toy-net_Backup:toy-1-before-upgrade-/),
     });
     expect(exit).toBe(0);
@@ -46,7 +51,11 @@ describe('backup of a node that is deployed', () => {
     const [started] = on.fake.executions.values();
     const { run } = JSON.parse(started?.input ?? '');
     expect(Run.parse(run)).toMatchObject({
-      ...{ network: 'toy-net', node: 'toy-1', protocol: 'canton', reason: 'pre-upgrade', pollSeconds: 30 },
+      network: 'toy-net',
+      node: 'toy-1',
+      protocol: 'canton',
+      reason: 'pre-upgrade',
+      pollSeconds: 30,
       components: [{ component: 'app', role: 'participant' }],
     });
   });
@@ -143,10 +152,17 @@ describe('backup of a node that is deployed', () => {
 test('a node of a further group has a state machine of its own, and any of them is asked what runs', async () => {
   const place = (id: string) => ({ id: `vpc-${id}`, subnets: [`subnet-${id}`], securityGroups: [`sg-${id}`] });
   const node = (name: string, id: string) => ({
-    ...{ name, protocol: 'canton', components: { participant: { rds: 'p' } }, vpc: place(id) },
+    name,
+    protocol: 'canton',
+    components: { participant: { rds: 'p' } },
+    vpc: place(id),
   });
   const config = Config.parse({
-    ...{ network: 'toy-net', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' }, aws: DEPLOYMENT },
+    network: 'toy-net',
+    vault: { folder: 'v' },
+    encryption: 'none',
+    signing: { kms: 'k' },
+    aws: DEPLOYMENT,
     nodes: [node('here', '0a1b2c3d'), node('there', '1a1b2c3d')],
   });
   const started = async (name: string) => {
@@ -204,7 +220,8 @@ describe('status of a node that is deployed', () => {
       execution.end('ABORTED');
     });
     expect(await statusOf()).toMatchObject({
-      ...{ inProgress: null, running: [] },
+      inProgress: null,
+      running: [],
       failed: { slot: 's1', error: { name: 'ExecutionGone', message: expect.stringContaining('takes the slot over') } },
     });
   });
@@ -223,7 +240,8 @@ describe('status of a node that is deployed', () => {
     });
     on.fake.plan('ListExecutions', { status: 400, type: 'AccessDeniedException' });
     expect(await statusOf()).toMatchObject({
-      ...{ inProgress: { run: 's1', step: 'claimed' }, running: [{ slot: 's1' }] },
+      inProgress: { run: 's1', step: 'claimed' },
+      running: [{ slot: 's1' }],
       unasked: expect.stringContaining('AccessDeniedException'),
     });
   });

@@ -13,19 +13,31 @@ const step = (name: string, outcome: Outcome, text: string) => ({ name, outcome,
 
 /** What `status` says after drills of set 1, 2 and so on, a day apart, oldest first. */
 async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?: number; restored?: boolean }[]) {
-  const [vault, { signer }] = [new MemoryVault(), newKeys()];
+  const vault = new MemoryVault();
+  const { signer } = newKeys();
   const day = (n: number) => Instant.parse(new Date(Date.UTC(2026, 10, 1 + n)).toISOString());
   for (const [n, { outcome, steps = [], set = 1, restored = true }] of drills.entries()) {
     await recordDrill(vault, signer, {
-      ...{ format: 'ledgerhold/drill/1', network: NetworkName.parse('acme'), node: NodeName.parse('toy-1') },
-      ...{ set: `toy-1/${set}`, manifest: Sha256.parse('a'.repeat(64)), startedAt: day(n), endedAt: day(n) },
-      ...{ outcome, steps, rtoMilliseconds: restored ? 600_000 : 0 },
+      format: 'ledgerhold/drill/1',
+      network: NetworkName.parse('acme'),
+      node: NodeName.parse('toy-1'),
+      set: `toy-1/${set}`,
+      manifest: Sha256.parse('a'.repeat(64)),
+      startedAt: day(n),
+      endedAt: day(n),
+      outcome,
+      steps,
+      rtoMilliseconds: restored ? 600_000 : 0,
     });
   }
   const now = new Date(day(drills.length));
   const node = {
-    ...{ ...(await standingOf(vault, 'toy-1', now)), everySeconds: 3600, enabled: true, configuredAt: now },
-    ...{ inProgress: undefined, left: { answer: [] } },
+    ...(await standingOf(vault, 'toy-1', now)),
+    everySeconds: 3600,
+    enabled: true,
+    configuredAt: now,
+    inProgress: undefined,
+    left: { answer: [] },
   };
   const rows = statusText('acme', vault.url, [node], now).filter((line) => line.includes('drill'));
   return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), nouns: statusNouns(node, now) };

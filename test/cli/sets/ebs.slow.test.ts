@@ -74,9 +74,13 @@ nodes:
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-ebs-'));
     const { endpoint, region } = moto.connection;
     Object.assign(process.env, {
-      ...{ AWS_ENDPOINT_URL: endpoint, AWS_REGION: region, AWS_EC2_METADATA_DISABLED: 'true' },
-      ...{ AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' },
-      ...{ PARTICIPANT: server.url('participant'), SEQUENCER: server.url('sequencer') },
+      AWS_ENDPOINT_URL: endpoint,
+      AWS_REGION: region,
+      AWS_EC2_METADATA_DISABLED: 'true',
+      AWS_ACCESS_KEY_ID: 'any',
+      AWS_SECRET_ACCESS_KEY: 'any',
+      PARTICIPANT: server.url('participant'),
+      SEQUENCER: server.url('sequencer'),
     });
     [ec2, kms] = [new EC2Client(moto.connection), new KMSClient(moto.connection)];
     const { KeyMetadata } = await kms.send(new CreateKeyCommand({}));

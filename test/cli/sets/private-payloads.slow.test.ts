@@ -81,7 +81,10 @@ nodes:
     for (let n = 0; n < 20; n++) await oneBlock();
     const first = await cli('backup', '--slot', 'one');
     expect(first.json()).toMatchObject({
-      ...{ code: 'SEALED', node: 'consortium', seq: 1, head: { number: 19 } },
+      code: 'SEALED',
+      node: 'consortium',
+      seq: 1,
+      head: { number: 19 },
       payloads: { set: 'consortium-tessera/1', verdict: 'proven' },
     });
     expect(first.exit).toBe(0);
@@ -93,7 +96,8 @@ nodes:
     const shared = await readdir(join(cwd, 'vault/chain'), { recursive: true });
     expect(shared.filter((name) => /tessera|dump/.test(name))).toEqual([]);
     expect((await cli('backup', '--slot', 'one')).json()).toMatchObject({
-      ...{ code: 'ALREADY_SEALED', payloads: { outcome: 'already-sealed' } },
+      code: 'ALREADY_SEALED',
+      payloads: { outcome: 'already-sealed' },
     });
   });
 
@@ -131,7 +135,9 @@ nodes:
     await client.query('ALTER TABLE away RENAME TO encrypted_transaction');
     await client.query('ALTER TABLE away_too RENAME TO encrypted_raw_transaction');
     expect((await cli('backup', '--slot', 'one')).json()).toMatchObject({
-      ...{ code: 'SEALED', outcome: 'already-sealed', payloads: { set: 'consortium-tessera/1' } },
+      code: 'SEALED',
+      outcome: 'already-sealed',
+      payloads: { set: 'consortium-tessera/1' },
     });
   });
 
@@ -153,7 +159,8 @@ nodes:
     const served = await cli('serve', '--once');
     expect(served.exit).toBe(0);
     expect((await cli('verify')).json()).toMatchObject({
-      ...{ status: 'proven', chains: [{ node: 'consortium' }] },
+      status: 'proven',
+      chains: [{ node: 'consortium' }],
       sets: [{ set: 'consortium-tessera/1' }],
     });
     await rm(join(cwd, 'vault/sets'), { recursive: true });

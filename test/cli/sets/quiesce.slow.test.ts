@@ -58,7 +58,8 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
   let cwd = '';
   const env = () => ({
     ...process.env,
-    ...{ TOOLS: server.tools, WRITTEN: server.url('sequencer') },
+    TOOLS: server.tools,
+    WRITTEN: server.url('sequencer'),
     ...Object.fromEntries(COMPONENTS.map((each) => [each.toUpperCase(), server.url(each)])),
   });
   const cli = (...args: string[]) => runCli(args, { cwd, env: env() });
@@ -163,7 +164,8 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
     const folder = join(cwd, '.ledgerhold', 'halted');
     await mkdir(folder, { recursive: true });
     const child = spawn(process.execPath, [PROGRAM, '--config', 'no-start.yaml', 'backup'], { cwd, env: env() });
-    const [said, over] = [text(child.stderr), once(child, 'exit')];
+    const said = text(child.stderr);
+    const over = once(child, 'exit');
     while (child.exitCode === null && (await readdir(folder)).length === 0) await sleep(20);
     child.kill('SIGINT');
     expect([await over, await said]).toEqual([[130, null], expect.stringContaining('node-1 DOES NOT RUN')]);
@@ -214,8 +216,11 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       rds.world.course = () => () => (isFinished ? { status: 'available', percent: 100 } : { status: 'creating' });
       origin = await rds.serve();
       Object.assign(process.env, {
-        ...{ AWS_ENDPOINT_URL_RDS: origin.origin, AWS_REGION: 'eu-central-1', AWS_EC2_METADATA_DISABLED: 'true' },
-        ...{ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+        AWS_ENDPOINT_URL_RDS: origin.origin,
+        AWS_REGION: 'eu-central-1',
+        AWS_EC2_METADATA_DISABLED: 'true',
+        AWS_ACCESS_KEY_ID: 'key',
+        AWS_SECRET_ACCESS_KEY: 'secret',
       });
     });
     afterAll(async () => {

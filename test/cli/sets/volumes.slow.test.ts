@@ -20,8 +20,10 @@ describeWithPostgres('a database on a persistent volume', () => {
   const inCluster = (name: string) => join(folder, 'cluster', name);
   const env = () => ({
     ...process.env,
-    ...{ CLUSTER: inCluster(''), PATH: `${folder}:${process.env['PATH']}` },
-    ...{ PARTICIPANT: server.url('participant'), SEQUENCER: server.url('sequencer') },
+    CLUSTER: inCluster(''),
+    PATH: `${folder}:${process.env['PATH']}`,
+    PARTICIPANT: server.url('participant'),
+    SEQUENCER: server.url('sequencer'),
   });
   const cli = async (...args: string[]) => {
     const { exit, json, stderr } = await runCli([...args, '--json'], { cwd: folder, env: env() });
@@ -133,7 +135,8 @@ nodes:
     const plan = planned.json['plan'] as RestorePlan;
     expect(plan.components.map(({ target }) => target.kind)).toEqual(['volume', 'database']);
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({
-      ...{ exit: 5, json: { code: 'VOLUME_NOT_BACK', error: { message: expect.stringContaining('participant') } } },
+      exit: 5,
+      json: { code: 'VOLUME_NOT_BACK', error: { message: expect.stringContaining('participant') } },
     });
 
     const { port, tools } = server;

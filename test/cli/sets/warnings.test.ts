@@ -12,7 +12,8 @@ const loaded = (config: object) => ({ config, path: (name: string) => name }) as
 const nodeAt = (host: string) =>
   ({
     node: { protocol: 'canton', components: {} },
-    ...{ components: [], protocol: { laws: [] } },
+    components: [],
+    protocol: { laws: [] },
     databases: new Map([['participant', { url: `postgres://u@${host}:5432/d` }]]),
   }) as unknown as PreparedNode;
 

@@ -9,7 +9,14 @@ import * as stepfunctions from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
 import { renderAlarmsPage } from '../../../scripts/document-alarms.ts';
 import { COMMANDS } from '../../../src/cli/commands.ts';
-import { ALARMS, type AlarmName, countNodeAlarms, awsAlarms, getAwsRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
+import {
+  ALARMS,
+  type AlarmName,
+  awsAlarms,
+  countNodeAlarms,
+  getAwsRule,
+  getRunbookPath,
+} from '../../../src/core/alarms/alarms.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const names = Object.keys(ALARMS) as AlarmName[];

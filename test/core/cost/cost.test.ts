@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
-import { type Load, countPolls, estimateMonthlyCost, type NodeLoad } from '../../../src/core/cost/cost.ts';
-import { PRICES, Prices, getRegionPrices } from '../../../src/core/cost/prices.ts';
-import { type BackupShape, listBackupStates, countVaultRequests } from '../../../src/core/cost/run-calls.ts';
+import { countPolls, estimateMonthlyCost, type Load, type NodeLoad } from '../../../src/core/cost/cost.ts';
+import { getRegionPrices, PRICES, Prices } from '../../../src/core/cost/prices.ts';
+import { type BackupShape, countVaultRequests, listBackupStates } from '../../../src/core/cost/run-calls.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { LocalCaptures } from '../../../src/features/backup/capture/captures.ts';
 import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
@@ -15,8 +15,14 @@ const definition = parseAllowedMachine(emitted('backup'));
 const { prices } = getRegionPrices('eu-central-1');
 
 const validator: NodeLoad = {
-  ...{ onAws: true, everySeconds: 4 * 3600, waves: [1, 1, 1], edges: 3, hasSecrets: true },
-  ...{ storedBytes: 1e6, snapshotGibibytes: [20, 50], setsKept: 30 },
+  onAws: true,
+  everySeconds: 4 * 3600,
+  waves: [1, 1, 1],
+  edges: 3,
+  hasSecrets: true,
+  storedBytes: 1e6,
+  snapshotGibibytes: [20, 50],
+  setsKept: 30,
 };
 const deployed = { alarms: 20, composites: 2, metrics: 30, keys: 5, secrets: 1 };
 const load = (...nodes: NodeLoad[]): Load => ({ nodes, deployed, s3: true, secondRegion: false });
@@ -58,9 +64,13 @@ async function counted(extra: number, polls: number) {
       stop: async () => {},
     };
     const keys = { signer: KEYS.signer, holderGone: () => false, protocolNamed: () => protocol };
-    const runtime = createBackupRuntime(emitted('backup'), { vault, clock: { now }, captures, ...keys }, ({ kind, step }) => {
-      if (kind === 'started') steps.set(step, (steps.get(step) ?? 0) + 1);
-    });
+    const runtime = createBackupRuntime(
+      emitted('backup'),
+      { vault, clock: { now }, captures, ...keys },
+      ({ kind, step }) => {
+        if (kind === 'started') steps.set(step, (steps.get(step) ?? 0) + 1);
+      },
+    );
     const components = [...names, 'app', 'ledger'].map((component) => ({ component, role: component }));
     await runtime.backup(toyRun(slot, { components, reason: 'manual' } as never), { executionId: slot });
   }
@@ -69,7 +79,9 @@ async function counted(extra: number, polls: number) {
 const KEYS = newKeys();
 
 function callsByStep(shape: BackupShape): Record<string, number> {
-  const called = listBackupStates(definition, shape).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
+  const called = listBackupStates(definition, shape).flatMap((state) =>
+    state.Type === 'Task' ? [state.Resource] : [],
+  );
   const byResource = Object.groupBy(called, (resource) => resource.replace(/^\$\{(\w+)\}$/, '$1'));
   return Object.fromEntries(Object.entries(byResource).map(([step, calls = []]) => [step, calls.length]));
 }
@@ -153,7 +165,9 @@ describe('a month', () => {
     );
     expect([lines.map(({ what }) => what), orchestration]).toEqual([['S3 storage', 'S3 requests'], 0]);
     expect(lines[0]?.dollars).toBeCloseTo(100 * prices.s3PerGigabyteMonth);
-    const second = estimateMonthlyCost({ backup: definition }, { ...load(here), secondRegion: true }, prices).lines.at(-1);
+    const second = estimateMonthlyCost({ backup: definition }, { ...load(here), secondRegion: true }, prices).lines.at(
+      -1,
+    );
     expect(second?.dollars).toBeGreaterThan(100 * prices.s3PerGigabyteMonth + 1800 * 0.02);
   });
 });

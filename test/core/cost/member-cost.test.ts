@@ -2,13 +2,13 @@ import { describe, expect, test } from '@jest/globals';
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import {
-  POLL_REQUESTS,
   countDeliveryReceipts,
   countDeliveryRequests,
-  type Shipment,
   countDeliveryTransitions,
+  POLL_REQUESTS,
+  type Shipment,
 } from '../../../src/core/cost/member-calls.ts';
-import { type MemberLoad, estimateMemberCost } from '../../../src/core/cost/member-cost.ts';
+import { estimateMemberCost, type MemberLoad } from '../../../src/core/cost/member-cost.ts';
 import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -21,8 +21,14 @@ const { prices } = getRegionPrices('eu-central-1');
 const history: Shipment = { manifests: 10_000, records: 10_000, files: 10_000, objects: 50_000, bytes: 600e9 };
 const run: Shipment = { manifests: 1, records: 1, files: 1, objects: 5, bytes: 60e6 };
 const load: MemberLoad = {
-  ...{ member: 'bank-a', elsewhere: false, onAws: true, ownKey: false, reads: false },
-  ...{ history, run, runsAMonth: 120 },
+  member: 'bank-a',
+  elsewhere: false,
+  onAws: true,
+  ownKey: false,
+  reads: false,
+  history,
+  run,
+  runsAMonth: 120,
 };
 const cost = (more: Partial<MemberLoad> = {}) => estimateMemberCost({ ...load, ...more }, prices, prices);
 const lineOf = (what: string, more: Partial<MemberLoad> = {}) => cost(more).lines.find((line) => line.what === what);
@@ -58,7 +64,10 @@ async function counted(manifests: number, files: number, before: number, chainFi
   await deliverMember({ member }, ports);
   const turn = { ...requests };
   Object.assign(requests, { reads: 0, writes: 0 });
-  await listMembers({}, { ...common, gauges: { set: () => {} }, listBusyMembers: async () => new Set(), wait: async () => {} });
+  await listMembers(
+    {},
+    { ...common, gauges: { set: () => {} }, listBusyMembers: async () => new Set(), wait: async () => {} },
+  );
   return { turn, look: { ...requests } };
 }
 
@@ -114,7 +123,9 @@ describe('a member', () => {
       expect(sums[payer].backfill).toBeCloseTo(own.reduce((sum, { backfill }) => sum + backfill, 0));
       expect(sums[payer].month).toBeCloseTo(own.reduce((sum, { month }) => sum + month, 0));
     }
-    expect(lineOf('Signatures')?.backfill).toBeCloseTo((countDeliveryReceipts(history) / 10_000) * prices.kmsPer10000Signatures);
+    expect(lineOf('Signatures')?.backfill).toBeCloseTo(
+      (countDeliveryReceipts(history) / 10_000) * prices.kmsPer10000Signatures,
+    );
   });
 
   test('in another Region costs us the way there, once and each month', () => {
@@ -136,7 +147,10 @@ describe('a member', () => {
 
   test('that a machine of ours delivers to costs no Step Functions, no Lambda and no hourly look on AWS', () => {
     expect(cost({ onAws: false }).lines.map(({ what }) => what)).toEqual([
-      ...['Requests to the vault', 'Signatures', 'Objects put', 'Storage'],
+      'Requests to the vault',
+      'Signatures',
+      'Objects put',
+      'Storage',
     ]);
     const look = 720 * (0.007 * prices.s3Per1000Reads + 0.007 * prices.s3Per1000Writes);
     const months = (onAws: boolean) => lineOf('Requests to the vault', { onAws })?.month ?? NaN;

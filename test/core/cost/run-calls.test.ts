@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
 import { countPolls } from '../../../src/core/cost/cost.ts';
-import { type RunScenario, walkStates, listBackupStates } from '../../../src/core/cost/run-calls.ts';
+import { listBackupStates, type RunScenario, walkStates } from '../../../src/core/cost/run-calls.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const backup = emitted('backup');
@@ -49,7 +49,10 @@ describe('the transitions of a backup', () => {
   });
 
   test('are refused where a loop never ends', () => {
-    const endless: RunScenario = { countItems: () => 1, matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended' };
+    const endless: RunScenario = {
+      countItems: () => 1,
+      matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended',
+    };
     expect(() => [...walkStates(backup, endless)]).toThrow(RangeError);
   });
 });

@@ -3,8 +3,13 @@ import { evaluateMemberAlarms, type WatchedMember } from '../../../src/core/memb
 
 const at = (hour: number) => `2026-11-01T${String(hour).padStart(2, '0')}:00:00.000Z`;
 const member = (more: Partial<WatchedMember> = {}): WatchedMember => ({
-  ...{ state: 'active', fault: null, environmentBackupTarget: true, targetSince: at(2) },
-  ...{ lastReceiptAt: at(4), behindSince: [null], ...more },
+  state: 'active',
+  fault: null,
+  environmentBackupTarget: true,
+  targetSince: at(2),
+  lastReceiptAt: at(4),
+  behindSince: [null],
+  ...more,
 });
 const raised = (more: Partial<WatchedMember>, hour: number) =>
   Object.entries(evaluateMemberAlarms(member(more), new Date(at(hour)))).flatMap(([name, what]) =>

@@ -11,9 +11,30 @@ describe('what a member says of its bucket', () => {
   });
 
   test.each([
-    ...['', 'ab', 'a'.repeat(64), 'Bank-a', 'bank_a', '-bank', 'bank-', 'bank.a', '10.0.0.1', 'bank/a', 'bank a'],
-    ...['xn--bank', 'sthree-bank', 'amzn-s3-demo-bank', 'bank-s3alias', 'bank--ol-s3', 'bank--x-s3', 'bank--table-s3'],
-    ...['https://evil.example', 'bank@evil', 'arn:aws:s3:::bank-a', '../bank', 'bank-a\n', 'bänk'],
+    '',
+    'ab',
+    'a'.repeat(64),
+    'Bank-a',
+    'bank_a',
+    '-bank',
+    'bank-',
+    'bank.a',
+    '10.0.0.1',
+    'bank/a',
+    'bank a',
+    'xn--bank',
+    'sthree-bank',
+    'amzn-s3-demo-bank',
+    'bank-s3alias',
+    'bank--ol-s3',
+    'bank--x-s3',
+    'bank--table-s3',
+    'https://evil.example',
+    'bank@evil',
+    'arn:aws:s3:::bank-a',
+    '../bank',
+    'bank-a\n',
+    'bänk',
   ])('%j cannot', (bucket) => {
     expect(names({ bucket })).toContain('BAD_NAME');
   });
@@ -32,8 +53,12 @@ describe('what a member says of its bucket', () => {
     };
     expect(names({ kmsKey: arn(claim.account) })).toEqual([]);
     for (const kmsKey of [
-      ...[arn('222222222222'), arn(claim.account, 'eu-west-1'), arn(claim.account, undefined, 'alias/mine')],
-      ...['1234-abcd', 'alias/aws/s3', ''],
+      arn('222222222222'),
+      arn(claim.account, 'eu-west-1'),
+      arn(claim.account, undefined, 'alias/mine'),
+      '1234-abcd',
+      'alias/aws/s3',
+      '',
     ]) {
       expect(names({ kmsKey })).toEqual(['ANOTHER_KEY']);
     }

@@ -1,10 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { measureLaggingMembers, type MeasuredMember, MAX_MEASURED_MEMBERS } from '../../../src/core/members/gauges.ts';
+import { MAX_MEASURED_MEMBERS, type MeasuredMember, measureLaggingMembers } from '../../../src/core/members/gauges.ts';
 
 const now = new Date('2026-11-01T12:00:00Z');
 const ago = (minutes: number) => new Date(now.getTime() - minutes * 60_000).toISOString();
 const member = (id: string, minutes: number | undefined, more: Partial<MeasuredMember> = {}): MeasuredMember => ({
-  ...{ member: id, environmentBackupTarget: true, totals: { files: 1, bytes: 2 }, progress: 0.5 },
+  member: id,
+  environmentBackupTarget: true,
+  totals: { files: 1, bytes: 2 },
+  progress: 0.5,
   chains: [
     { behindSince: null, blocks: 0 },
     { behindSince: minutes === undefined ? null : ago(minutes), blocks: 7 },

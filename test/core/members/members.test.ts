@@ -1,6 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { EMPTIED } from '../../../src/core/members/check-reports.ts';
-import { applyMemberAction, type Member, type MemberAction, SUSPENDED_BY_HAND } from '../../../src/core/members/members.ts';
+import {
+  applyMemberAction,
+  type Member,
+  type MemberAction,
+  SUSPENDED_BY_HAND,
+} from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');

@@ -9,8 +9,12 @@ import type { Counter } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const STANDBY: StandbyState = {
-  ...{ server: 'b', isPrimary: false, isPaused: false, isReceiving: false },
-  ...{ unreplayed: 0n, waitsFor: '' },
+  server: 'b',
+  isPrimary: false,
+  isPaused: false,
+  isReceiving: false,
+  unreplayed: 0n,
+  waitsFor: '',
 };
 
 function successor(role: string, name: string, value: number, standby: Partial<StandbyState> = {}): Successor {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { detectRdsReplication } from '../../../src/core/replication/rds-replication.ts';
 import { listReplicationConcerns, type Mode } from '../../../src/core/replication/posture.ts';
+import { detectRdsReplication } from '../../../src/core/replication/rds-replication.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const SINGLE = { engine: 'postgres', multiAz: false, replicas: [] };
@@ -31,5 +31,7 @@ test.each([
 });
 
 test('another engine is not judged', () => {
-  expect(detectRdsReplication({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous')).toBeUndefined();
+  expect(
+    detectRdsReplication({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous'),
+  ).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  listReplicationConcerns,
   detectReplication,
+  listReplicationConcerns,
   type Mode,
   type Primary,
   type Replicated,
@@ -10,7 +10,11 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const site = (name: string, isSynchronous = false) => ({ name, isSynchronous });
 const primary = (given: Partial<Primary>): Primary => ({
-  ...{ server: 'one', commit: 'on', names: '', standbys: [], hidden: 0 },
+  server: 'one',
+  commit: 'on',
+  names: '',
+  standbys: [],
+  hidden: 0,
   ...given,
 });
 

@@ -1,12 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Candidate, chooseSet, NoSafeSet, type ChooseSetOptions } from '../../../src/core/restore/choose-set.ts';
+import { type Candidate, type ChooseSetOptions, chooseSet, NoSafeSet } from '../../../src/core/restore/choose-set.ts';
 
 const NOW = new Date('2026-11-30T00:00:00.000Z');
 const policy = { maxAgeDays: 30, maxAgeReason: 'sequencers are pruned' };
 const daysAgo = (days: number) => new Date(NOW.getTime() - days * 86_400_000).toISOString();
 const set = (seq: number, days: number, more: Partial<Candidate> = {}): Candidate => ({
-  ...{ id: `validator-1/${seq}`, seq, sealedAt: daysAgo(days), verdict: 'proven', expired: false, missing: [] },
+  id: `validator-1/${seq}`,
+  seq,
+  sealedAt: daysAgo(days),
+  verdict: 'proven',
+  expired: false,
+  missing: [],
   ...more,
 });
 const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =>

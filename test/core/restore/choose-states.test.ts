@@ -238,7 +238,9 @@ test('a real Canton network: of two sets, the one that crashed its participant i
     source: 'test',
   });
   const recorded = (role: string, counters: readonly Counter[]): Part => ({
-    ...{ id: `network/${role}`, node: 'network', role },
+    id: `network/${role}`,
+    node: 'network',
+    role,
     states: counters.map((each, n): State => {
       const choice = { kind: 'set', set: `network/${2 - n}` } as const;
       return { choice, at: 2 - n, reading: { status: 'known', role, identity: null, counters: [each] } };
@@ -250,14 +252,16 @@ test('a real Canton network: of two sets, the one that crashed its participant i
     recorded('sequencer', [at('position', '1795245959889441'), at('position', '1795245951542327')]),
   ]);
   expect(choices(decided)).toEqual({
-    ...{ 'network/participant': 'network/1', 'network/mediator': 'network/1' },
+    'network/participant': 'network/1',
+    'network/mediator': 'network/1',
     'network/sequencer': 'network/2',
   });
   expect(reasons(decided, 'network/participant')).toEqual(['it is 5.569876 s ahead of network/sequencer of network/2']);
 });
 
 describe('after an upgrade of the synchronizer', () => {
-  const [OLD, NEW] = ['sync::1220::34-0', 'sync::1220::35-1'];
+  const OLD = 'sync::1220::34-0';
+  const NEW = 'sync::1220::35-1';
   type Times = Readonly<Record<string, number>>;
   /** `states`: positions by synchronizer; the first one is of now, if the part survives. */
   const upgraded = (id: string, survives: boolean, ...states: readonly Times[]): Part => {
@@ -265,7 +269,9 @@ describe('after an upgrade of the synchronizer', () => {
     const name = role === 'sequencer' ? 'position' : 'sequenced-ts';
     const count = states.length - (survives ? 1 : 0);
     return {
-      ...{ id, node, role },
+      id,
+      node,
+      role,
       states: states.map((times, index): State => {
         const isNow = survives && index === 0;
         const seq = count - index + (survives ? 1 : 0);

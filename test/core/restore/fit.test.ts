@@ -9,7 +9,10 @@ const snapshot = (set: string, at: number): State => ({ choice: { kind: 'set', s
 function listTroubles(reader: Part, source: Part): Record<string, string> {
   const [link] = buildLinks([reader, source], canton.laws);
   return Object.fromEntries(
-    reader.states.map(({ choice }, index) => ['set' in choice && choice.set, link?.findConflict(index, 0)?.kind ?? 'fits']),
+    reader.states.map(({ choice }, index) => [
+      'set' in choice && choice.set,
+      link?.findConflict(index, 0)?.kind ?? 'fits',
+    ]),
   );
 }
 

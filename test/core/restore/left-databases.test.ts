@@ -6,8 +6,14 @@ import { sha256 } from '../../../src/io/digest.ts';
 const at = '2026-11-21T08:00:00.000Z';
 const mark = (state: RestoreMark['state'], set = 'n-1/7') =>
   JSON.stringify({
-    ...{ format: 'ledgerhold/restore-mark/1', set, manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) },
-    ...{ plan: 'one', state, at, fencedBy: 'ops' },
+    format: 'ledgerhold/restore-mark/1',
+    set,
+    manifest: 'a'.repeat(64),
+    artifact: 'b'.repeat(64),
+    plan: 'one',
+    state,
+    at,
+    fencedBy: 'ops',
   });
 const left = (open: string[], comments: Record<string, string | null>, manifests = ['a'.repeat(64)]) =>
   findLeftoverDatabases(

@@ -38,7 +38,9 @@ describe('servers that come back by their logs', () => {
       const isCircle = across.some(([a]) => reached(a).includes(a));
       if (isCircle) {
         refused += 1;
-        expect(() => computeServerDelays(serverOf, PAIRS, 1)).toThrow(expect.objectContaining({ name: 'ServersCrossed' }));
+        expect(() => computeServerDelays(serverOf, PAIRS, 1)).toThrow(
+          expect.objectContaining({ name: 'ServersCrossed' }),
+        );
         continue;
       }
       const delays = computeServerDelays(serverOf, PAIRS, 1);

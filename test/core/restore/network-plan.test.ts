@@ -21,12 +21,16 @@ test.each([
     ['bank/participant', 'sync/sequencer'],
     ['sync/mediator', 'sync/sequencer'],
   ]) {
-    const [at, later] = [found.indexOf(reader ?? ''), found.indexOf(source ?? '')];
+    const at = found.indexOf(reader ?? '');
+    const later = found.indexOf(source ?? '');
     if (at !== -1 && later !== -1) expect(at).toBeLessThan(later);
   }
 });
 
 test('a wait is over when the component has passed the stop by more than the tolerance', () => {
   const reached = ['1060000000', '1060000001'].map((value) => ({ source: 'sync', value }));
-  expect(computeWaitProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([false, true]);
+  expect(computeWaitProgress(reached, { stoppedBy: 1_000_000, seconds: 60 }).map(({ isOver }) => isOver)).toEqual([
+    false,
+    true,
+  ]);
 });

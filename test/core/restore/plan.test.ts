@@ -5,8 +5,8 @@ import { Instant, Sha256 } from '../../../src/core/names.ts';
 import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import {
   buildRestoredInstanceName,
-  NoTarget,
   buildStagingNames,
+  NoTarget,
   PartialRestore,
   type PlanInput,
   planRestore,
@@ -23,21 +23,26 @@ const AT = '2026-11-21T12:00:00.000Z';
 const run = 'sets/validator-1/runs/s/1';
 
 const part = (component: string) => ({
-  ...{ component, role: component },
+  component,
+  role: component,
   start: { key: `${run}/receipts/${component}.start.json`, sha256: ZERO },
   end: { key: `${run}/receipts/${component}.end.json`, sha256: ZERO },
   artifacts: [{ key: `${run}/${component}.dump.zst.age`, size: 9, sha256: ZERO }],
 });
 const manifest = Manifest.parse({
-  ...{
-    format: 'ledgerhold/manifest/1',
-    network: 'acme',
-    node: 'validator-1',
-    protocol: 'splice',
-    seq: 7,
-    previous: ZERO,
-  },
-  ...{ slot: AT, fence: 1, reason: 'schedule', sealedAt: AT, spreadSeconds: 3, signer: ZERO, facts: {} },
+  format: 'ledgerhold/manifest/1',
+  network: 'acme',
+  node: 'validator-1',
+  protocol: 'splice',
+  seq: 7,
+  previous: ZERO,
+  slot: AT,
+  fence: 1,
+  reason: 'schedule',
+  sealedAt: AT,
+  spreadSeconds: 3,
+  signer: ZERO,
+  facts: {},
   waves: [['identities', 'validator-app'], ['participant']],
   order: [['validator-app', 'participant']],
   components: ['identities', 'validator-app', 'participant'].map(part),
@@ -46,17 +51,17 @@ const manifest = Manifest.parse({
 const artifact = (component: string) =>
   Artifact.parse({
     ...part(component).artifacts[0],
-    ...{ content: 'pg_dump-custom', encodings: ['zstd', 'age'], plain: { size: 20, sha256: ZERO } },
+    content: 'pg_dump-custom',
+    encodings: ['zstd', 'age'],
+    plain: { size: 20, sha256: ZERO },
   });
 const input: PlanInput = {
   id: 'one of its own',
-  ...{
-    createdAt: Instant.parse(AT),
-    vault: 'file:///vault',
-    manifest: { value: manifest, sha256: ZERO },
-    accepted: [],
-    digest,
-  },
+  createdAt: Instant.parse(AT),
+  vault: 'file:///vault',
+  manifest: { value: manifest, sha256: ZERO },
+  accepted: [],
+  digest,
   artifacts: Object.fromEntries(manifest.components.map(({ component }) => [component, artifact(component)])),
   targets: {
     identities: { how: 'for re-onboarding' },
@@ -76,8 +81,11 @@ describe('a restore plan', () => {
       [
         'validator-app',
         {
-          ...{ kind: 'database', server: 'db:5432', database: 'validator' },
-          ...{ beside: 'validator_validator-1-7', keptAs: 'validator_before_validator-1-7' },
+          kind: 'database',
+          server: 'db:5432',
+          database: 'validator',
+          beside: 'validator_validator-1-7',
+          keptAs: 'validator_before_validator-1-7',
         },
       ],
       ['participant', expect.objectContaining({ beside: 'participant-4_validator-1-7' })],
@@ -108,7 +116,11 @@ describe('names beside a database', () => {
     ['cluster', 'aurora-postgresql', 61],
     ['cluster', 'postgres', 52],
   ] as const)('in RDS fit an %s of %s, also with the longest node and a point in time', (kind, engine, length) => {
-    const name = buildRestoredInstanceName({ source: 's'.repeat(52), kind, engine }, `${set.node}-20261121t080000z`, digest);
+    const name = buildRestoredInstanceName(
+      { source: 's'.repeat(52), kind, engine },
+      `${set.node}-20261121t080000z`,
+      digest,
+    );
     expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
     expect(name).toHaveLength(length);
   });

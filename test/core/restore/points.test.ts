@@ -2,18 +2,20 @@ import { describe, expect, test } from '@jest/globals';
 import { chooseStates } from '../../../src/core/restore/choose-states.ts';
 import type { Part, State } from '../../../src/core/restore/fit.ts';
 import {
+  addPointStates,
+  assertClockMatchesRds,
+  assertClockSkewWithinMargin,
+  chooseRestorePoints,
   createRoleDelayLookup,
   type Logged,
-  chooseRestorePoints,
-  assertClockSkewWithinMargin,
-  assertClockMatchesRds,
-  addPointStates,
 } from '../../../src/core/restore/points.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { numbers } from '../../support/numbers.ts';
 
 const logged = (id: string, role: string, from: number, to: number): Logged => ({
-  ...{ id, role, source: `db-${role}` },
+  id,
+  role,
+  source: `db-${role}`,
   window: { from: from * 1000, to: to * 1000, now: 0 },
 });
 
@@ -27,7 +29,9 @@ describe('points in time', () => {
   test('are the latest that all logs allow, or the named ones within all logs', () => {
     const all = [logged('a', 'app', 0, 1000), logged('s', 'sequencer', 500, 1000)];
     const at = (time: number | 'latest') =>
-      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map((point) => point.at);
+      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map(
+        (point) => point.at,
+      );
     expect(at('latest')).toEqual([879_000, 999_000]);
     expect(at(380_000)).toEqual([380_000, 500_000]);
     for (const outside of [379_000, 880_000]) {
@@ -39,7 +43,9 @@ describe('points in time', () => {
   test('do not exist where two logs have no time in common', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
     const remedy = 'Restore sets, without --at.';
-    expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(expect.objectContaining({ name: 'OutsideLog', remedy }));
+    expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(
+      expect.objectContaining({ name: 'OutsideLog', remedy }),
+    );
   });
 
   test('lie in no gap of any log', () => {
@@ -50,7 +56,9 @@ describe('points in time', () => {
     };
     const all = [withSpans('a', 'app', [0, 100], [200, 700]), withSpans('s', 'sequencer', [0, 600], [900, 1000])];
     const at = (time: number | 'latest') =>
-      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map((point) => point.at);
+      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map(
+        (point) => point.at,
+      );
     expect(at('latest')).toEqual([479_000, 599_000]);
     expect(at(50_000)).toEqual([50_000, 170_000]);
     expect(() => at(150_000)).toThrow(
@@ -66,7 +74,9 @@ describe('points in time', () => {
   test('need a clock that goes right', () => {
     const window = { from: 0, to: 0, now: 3_600_000 };
     assertClockMatchesRds(3_590_000, window);
-    expect(() => assertClockMatchesRds(0, window)).toThrow('the clock of this machine is 60 minutes behind that of RDS');
+    expect(() => assertClockMatchesRds(0, window)).toThrow(
+      'the clock of this machine is 60 minutes behind that of RDS',
+    );
   });
 
   test('need clocks of sources and readers that fit, as far as they were read', () => {
@@ -94,7 +104,8 @@ describe('points in time', () => {
     let byLog = 0;
     const delayOf = createRoleDelayLookup(canton.laws, 10);
     for (let round = 0; round < 2000; round += 1) {
-      const [now, point] = [1_000_000, 400_000 + random.below(500_000)];
+      const now = 1_000_000;
+      const point = 400_000 + random.below(500_000);
       const parts = roles.map((role): Part => {
         const stays: State[] = random.chance(0.5) ? [{ choice: { kind: 'stay' }, at: now }] : [];
         const sets = Array.from({ length: 1 + random.below(4) }, (_, n) => {
@@ -116,7 +127,8 @@ describe('points in time', () => {
       );
       byLog += [...chosen.values()].filter(({ choice }) => choice.kind === 'time').length;
       for (const { lower, upper } of canton.laws) {
-        const [reader, source] = [chosen.get(lower.role), chosen.get(upper.role)];
+        const reader = chosen.get(lower.role);
+        const source = chosen.get(upper.role);
         if (reader === undefined || source === undefined) continue;
         expect(reader.until ?? reader.at).toBeLessThanOrEqual(source.at);
       }

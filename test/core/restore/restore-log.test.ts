@@ -1,11 +1,21 @@
 import { expect, test } from '@jest/globals';
-import { RestoreEntry, describeRestoreEntry, listComponentRestores } from '../../../src/core/restore/restore-log.ts';
+import { describeRestoreEntry, listComponentRestores, RestoreEntry } from '../../../src/core/restore/restore-log.ts';
 
 const digest = (letter: string) => letter.repeat(64);
 const entry = (n: number, act: string, plan: string, databases?: object[]): RestoreEntry =>
   RestoreEntry.parse({
-    ...{ format: 'ledgerhold/restore/1', network: 'acme', node: 'sync', set: 'sync/1', manifest: digest('a') },
-    ...{ n, act, plan: digest(plan), at: `2026-11-21T08:0${n}:00Z`, user: 'ann', by: 'ann', signer: digest('b') },
+    format: 'ledgerhold/restore/1',
+    network: 'acme',
+    node: 'sync',
+    set: 'sync/1',
+    manifest: digest('a'),
+    n,
+    act,
+    plan: digest(plan),
+    at: `2026-11-21T08:0${n}:00Z`,
+    user: 'ann',
+    by: 'ann',
+    signer: digest('b'),
     databases,
   });
 const sequencer = { component: 'sequencer', database: 'sequencer', keptAs: null };
@@ -29,9 +39,13 @@ test('each restore of a component, and when it was undone', () => {
 });
 
 test('the text says where the databases came from', () => {
-  expect(describeRestoreEntry(entry(1, 'restored', 'c', [sequencer]))).toMatch(/^from sync\/1, at .* by ann: sequencer$/);
+  expect(describeRestoreEntry(entry(1, 'restored', 'c', [sequencer]))).toMatch(
+    /^from sync\/1, at .* by ann: sequencer$/,
+  );
   const byLog = { ...sequencer, to: '2026-11-21T08:00:30Z' };
-  expect(describeRestoreEntry(entry(1, 'restored', 'c', [byLog]))).toMatch(/^to 2026-11-21T08:00:30Z by transaction logs/);
+  expect(describeRestoreEntry(entry(1, 'restored', 'c', [byLog]))).toMatch(
+    /^to 2026-11-21T08:00:30Z by transaction logs/,
+  );
   const byStandby = { ...byLog, position: [] };
   expect(describeRestoreEntry(entry(1, 'restored', 'c', [byStandby]))).toMatch(
     /^to a standby, with all until 2026-11-21T08/,

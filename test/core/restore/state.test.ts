@@ -1,5 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseRestoreMark, type PlannedRestore, type RestoreMark, getTargetState } from '../../../src/core/restore/state.ts';
+import {
+  getTargetState,
+  type PlannedRestore,
+  parseRestoreMark,
+  type RestoreMark,
+} from '../../../src/core/restore/state.ts';
 
 const names = { database: 'db', beside: 'db_n-1', keptAs: 'db_before_n-1' };
 const made = { manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) };
@@ -8,8 +13,13 @@ const mine = { ...made, plan: 'mine' };
 const unnamed = { ...made, plan: '2026-11-21T07:00:00Z', unnamedSince: '2026-11-21T07:00:00Z' };
 const mark = (state: RestoreMark['state'], more: object = { plan: 'mine' }) =>
   JSON.stringify({
-    ...{ format: 'ledgerhold/restore-mark/1', set: 'n/1', ...made, state },
-    ...{ at: '2026-11-21T08:00:00.000Z', fencedBy: 'ops', ...more },
+    format: 'ledgerhold/restore-mark/1',
+    set: 'n/1',
+    ...made,
+    state,
+    at: '2026-11-21T08:00:00.000Z',
+    fencedBy: 'ops',
+    ...more,
   });
 const another = { plan: 'another' };
 

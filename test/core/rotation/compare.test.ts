@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { compareKeys, findKeyHolders } from '../../../src/core/rotation/compare.ts';
-import { listSetKmsKeys, buildKeyNotes } from '../../../src/core/rotation/node-keys.ts';
+import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 

@@ -6,8 +6,10 @@ import { classifyLeftoverRuns, type RunFolder } from '../../../src/core/sets/lef
 const NOW = new Date('2026-11-21T12:00:00.000Z');
 const instant = (hoursAgo: number) => Instant.parse(new Date(NOW.getTime() - hoursAgo * 3_600_000).toISOString());
 const lease = (state: 'held' | 'sealed' | 'failed', endedHoursAgo: number, fence = 1) => ({
-  ...{ state, fence: Fence.parse(fence) },
-  ...{ at: instant(endedHoursAgo + (state === 'held' ? 0.25 : 0)), expiresAt: instant(endedHoursAgo) },
+  state,
+  fence: Fence.parse(fence),
+  at: instant(endedHoursAgo + (state === 'held' ? 0.25 : 0)),
+  expiresAt: instant(endedHoursAgo),
 });
 const run = (more: Partial<RunFolder>): RunFolder => ({
   slot: 's',

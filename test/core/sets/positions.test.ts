@@ -3,12 +3,12 @@ import fc from 'fast-check';
 import {
   type ComponentReading,
   type Counter,
-  formatIsoMicroseconds,
   evaluateInvariants,
-  type Invariant,
-  scopeInvariantsToComponents,
-  type Reading,
+  formatIsoMicroseconds,
   formatMicrosAsSeconds,
+  type Invariant,
+  type Reading,
+  scopeInvariantsToComponents,
   Verdict,
 } from '../../../src/core/sets/positions.ts';
 
@@ -21,18 +21,23 @@ const law: Invariant = {
 const second: Invariant = { ...law, id: 'auditor-before-source', lower: { role: 'auditor', counter: 'read' } };
 
 const counter = (name: string, value: bigint, more: Partial<Counter> = {}): Counter => ({
-  ...{ name, value: String(value), unit: 'offset', source: 'table.column' },
+  name,
+  value: String(value),
+  unit: 'offset',
+  source: 'table.column',
   ...more,
 });
 const known = (component: string, role: string, ...counters: Counter[]): ComponentReading => ({
-  ...{ component, role },
+  component,
+  role,
   reading: { status: 'known', role, identity: null, counters },
 });
 const reader = (value: bigint, more?: Partial<Counter>, name = 'reader') =>
   known(name, 'reader', counter('read', value, more));
 const source = (value: bigint, more?: Partial<Counter>, name = 'source') =>
   known(name, 'source', counter('written', value, more));
-const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second]) => evaluateInvariants({ laws, sameIdentity: [], readings });
+const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second]) =>
+  evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('judge', () => {
   test('a tie holds', () => {
@@ -106,10 +111,12 @@ describe('judge', () => {
 
 describe('identities', () => {
   const named = (component: string, identity: string | null): ComponentReading => ({
-    ...{ component, role: component },
+    component,
+    role: component,
     reading: { status: 'known', role: component, identity, counters: [] },
   });
-  const both = (a: ComponentReading, b: ComponentReading) => evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
+  const both = (a: ComponentReading, b: ComponentReading) =>
+    evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
 
   test('that differ are a violation naming both', () => {
     const violations = ['keys belongs to PAR::a, but node to PAR::b'];
@@ -219,12 +226,14 @@ describe('components that name their source', () => {
 
   test('are in doubt if that one could not be read', () => {
     const unread: ComponentReading = {
-      ...{ component: 'source-1', role: 'source' },
+      component: 'source-1',
+      role: 'source',
       reading: { status: 'unknown', reason: 'no table' },
     };
     const readings = [reader(5n, {}, 'reader-1'), unread, source(9n, {}, 'source-2')];
     expect(among('source-1', readings)).toMatchObject({
-      ...{ status: 'unknown', reasons: expect.arrayContaining(['source-1: no table']) },
+      status: 'unknown',
+      reasons: expect.arrayContaining(['source-1: no table']),
     });
   });
 });

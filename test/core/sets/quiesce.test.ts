@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Reading } from '../../../src/core/sets/positions.ts';
-import { NotQuiet, type WriteActivity, assertNoWrites } from '../../../src/core/sets/quiesce.ts';
+import { assertNoWrites, NotQuiet, type WriteActivity } from '../../../src/core/sets/quiesce.ts';
 
 const reading = (value: string): Reading => ({
   status: 'known',

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import {
+  decideRetention,
   type RetainableSet,
   type RetentionGuards,
   type RetentionPolicy,
-  decideRetention,
 } from '../../../src/core/sets/retention.ts';
 
 const HOUR = 3_600_000;
@@ -16,7 +16,10 @@ const calendar = {
   formatWeek: (instant: string) => `week ${Math.floor((Date.parse(instant) - START) / (168 * HOUR))}`,
 };
 const sealed = (seq: number, hour: number, more: Partial<RetainableSet> = {}): RetainableSet => ({
-  ...{ seq, sealedAt: new Date(START + hour * HOUR).toISOString(), reason: 'schedule', verdict: 'proven' },
+  seq,
+  sealedAt: new Date(START + hour * HOUR).toISOString(),
+  reason: 'schedule',
+  verdict: 'proven',
   ...more,
 });
 /** One set every six hours, oldest first. */
@@ -164,7 +167,8 @@ describe('laws, for any history and policy', () => {
     law((sets, kept, gap = Infinity) => {
       const at = (seq: number) => Date.parse(sets[seq - 1]?.sealedAt ?? '');
       for (const { seq } of sets.filter((set) => !kept.includes(set.seq))) {
-        const [newer, older] = [kept.findLast((other) => other > seq), kept.find((other) => other < seq)];
+        const newer = kept.findLast((other) => other > seq);
+        const older = kept.find((other) => other < seq);
         if (newer !== undefined && older !== undefined) expect(at(newer) - at(older)).toBeLessThanOrEqual(gap * HOUR);
       }
     });

@@ -1,10 +1,16 @@
 import { describe, expect, test } from '@jest/globals';
-import { RunRequest, normalizeRunRequest } from '../../../src/core/sets/run.ts';
+import { normalizeRunRequest, RunRequest } from '../../../src/core/sets/run.ts';
 
 const asked = (slot: string, reason = 'schedule') =>
   RunRequest.parse({
-    ...{ network: 'acme', node: 'validator-1', protocol: 'canton', slot, reason },
-    ...{ components: [{ component: 'participant', role: 'participant' }], pollSeconds: 30, maxSpreadSeconds: 3600 },
+    network: 'acme',
+    node: 'validator-1',
+    protocol: 'canton',
+    slot,
+    reason,
+    components: [{ component: 'participant', role: 'participant' }],
+    pollSeconds: 30,
+    maxSpreadSeconds: 3600,
   });
 const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot, reason)).slot;
 

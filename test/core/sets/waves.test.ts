@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import {
+  type CaptureComponent,
   CyclicOrder,
   findSharedSnapshot,
   type Ordering,
-  type CaptureComponent,
   ReplicaSource,
   SharedSource,
   type SourceIdentity,
-  UnknownComponent,
   sortIntoWaves,
+  UnknownComponent,
 } from '../../../src/core/sets/waves.ts';
 
 const ordering = (...edges: [string, string][]): Ordering => ({
@@ -17,7 +17,8 @@ const ordering = (...edges: [string, string][]): Ordering => ({
   order: edges,
 });
 const placed = (role: string, source?: SourceIdentity, component = role): CaptureComponent => ({
-  ...{ component, role },
+  component,
+  role,
   ...(source === undefined ? {} : { source }),
 });
 const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
@@ -28,7 +29,10 @@ describe('waves', () => {
   });
 
   test('orders through a role that no component plays', () => {
-    const plan = sortIntoWaves(components('sequencer', 'app'), ordering(['app', 'participant'], ['participant', 'sequencer']));
+    const plan = sortIntoWaves(
+      components('sequencer', 'app'),
+      ordering(['app', 'participant'], ['participant', 'sequencer']),
+    );
     expect(plan.waves).toEqual([['app'], ['sequencer']]);
     expect(plan.predecessors).toEqual({ sequencer: ['app'], app: [] });
     expect(plan.order).toEqual([['app', 'sequencer']]);
@@ -44,7 +48,9 @@ describe('waves', () => {
 
   test('names a cycle from its start to its start', () => {
     const order = ordering(['app', 'participant'], ['participant', 'mediator'], ['mediator', 'app']);
-    expect(() => sortIntoWaves(components('app'), order)).toThrow(new CyclicOrder(['app', 'participant', 'mediator', 'app']));
+    expect(() => sortIntoWaves(components('app'), order)).toThrow(
+      new CyclicOrder(['app', 'participant', 'mediator', 'app']),
+    );
     expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { type RetainableSet, decideRetention } from '../../../src/core/sets/retention.ts';
+import { decideRetention, type RetainableSet } from '../../../src/core/sets/retention.ts';
 import {
   chooseDefaultRetention,
-  type Keep,
-  countMaxSnapshots,
-  describeBudgetOverrun,
-  countSetsAfterDays,
   computeSnapshotBudgets,
+  countMaxSnapshots,
+  countSetsAfterDays,
+  describeBudgetOverrun,
+  type Keep,
 } from '../../../src/core/snapshots/budget.ts';
 
 const HOUR = 3600;

@@ -19,7 +19,10 @@ export async function startAwsAccount(): Promise<AwsAccount> {
   await once(server, 'listening');
   const account: AwsAccount = {
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    ...{ calls: [], denied: new Set(), keys: new Map(), secrets: new Map() },
+    calls: [],
+    denied: new Set(),
+    keys: new Map(),
+    secrets: new Map(),
     stop: async () => {
       server.close();
       server.closeAllConnections();

@@ -9,7 +9,8 @@ const TABLE = Uint32Array.from({ length: 512 }, (_, at) => {
 
 /** CRC-64/NVME as S3 has it: base64 of 8 bytes, the highest first. */
 export function base64Crc64(body: Uint8Array): string {
-  let [high, low] = [-1, -1];
+  let high = -1;
+  let low = -1;
   for (const byte of body) {
     const at = ((low ^ byte) & 0xff) * 2;
     low = ((low >>> 8) | (high << 24)) ^ (TABLE[at + 1] ?? 0);

@@ -63,7 +63,9 @@ export function fakeEcs(launch: (environment: Environment) => ChildProcess | und
     },
   };
   return {
-    ...{ operations, calls, tasks: () => [...byToken.values()] },
+    operations,
+    calls,
+    tasks: () => [...byToken.values()],
     plan: (operation: string, fault: EcsFault, times = 1) => {
       for (let time = 0; time < times; time += 1) planned.push({ operation, fault });
     },
@@ -79,8 +81,10 @@ function described({ arn, program, said }: FakeTask) {
     code === null
       ? { lastStatus: 'RUNNING', containers: [{ name: 'dump' }] }
       : {
-          ...{ lastStatus: 'STOPPED', stopCode: 'EssentialContainerExited' },
-          ...{ stoppedReason: 'Essential container in task exited', containers: [{ name: 'dump', exitCode: code }] },
+          lastStatus: 'STOPPED',
+          stopCode: 'EssentialContainerExited',
+          stoppedReason: 'Essential container in task exited',
+          containers: [{ name: 'dump', exitCode: code }],
         };
   return { taskArn: arn, ...state, ...said };
 }

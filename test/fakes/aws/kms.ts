@@ -8,7 +8,8 @@ export function fakeKms(): Readonly<Record<string, JsonOperation>> {
   const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, toCanonicalBytes(context), 'wrap', 32));
   return {
     GenerateDataKey: ({ KeyId, EncryptionContext }: { KeyId: string; EncryptionContext: object }) => {
-      const [plain, iv] = [randomBytes(32), randomBytes(12)];
+      const plain = randomBytes(32);
+      const iv = randomBytes(12);
       const cipher = createCipheriv('aes-256-gcm', keyFor(EncryptionContext), iv);
       const wrapped = Buffer.concat([iv, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
       return { KeyId, Plaintext: plain.toString('base64'), CiphertextBlob: wrapped.toString('base64') };

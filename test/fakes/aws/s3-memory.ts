@@ -90,7 +90,8 @@ export function s3Memory(): S3Memory {
   const objects = new Map<string, Stored>();
   const uploads = new Map<string, Upload>();
   const memory: S3Memory = {
-    ...{ objects, uploads },
+    objects,
+    uploads,
     bucket: {
       versions: 'Enabled',
       locks: true,
@@ -100,7 +101,8 @@ export function s3Memory(): S3Memory {
       copiesRangesAbove: 0,
     },
     owners: new Map(),
-    ...{ allows: () => true, encrypts: asAsked },
+    allows: () => true,
+    encrypts: asAsked,
     answer: (request) => {
       const owner = request.headers['x-amz-expected-bucket-owner'];
       if (owner !== undefined && owner !== ownerOf(memory, request.bucket)) return refusal(403, 'AccessDenied');

@@ -59,7 +59,12 @@ export async function fakeStepFunctions(machine: string, ...others: readonly str
   await once(server, 'listening');
   const fake: FakeStepFunctions = {
     endpoint: `http://127.0.0.1:${(server.address() as { port: number }).port}`,
-    ...{ machine, executions: stored, log: [], unlisted: false, onStart: () => {}, onRedrive: () => {} },
+    machine,
+    executions: stored,
+    log: [],
+    unlisted: false,
+    onStart: () => {},
+    onRedrive: () => {},
     plan: (operation, fault, times = 1) => {
       for (let n = 0; n < times; n++) planned.push({ operation, fault });
     },
@@ -119,7 +124,11 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
     const from = Number(nextToken ?? 0);
     const page = all.slice(from, from + 2);
     const executions = page.map(({ arn, name, status, start }) => ({
-      ...{ executionArn: arn, stateMachineArn: machine, name, status, startDate: start },
+      executionArn: arn,
+      stateMachineArn: machine,
+      name,
+      status,
+      startDate: start,
     }));
     return { executions, ...(from + 2 < all.length ? { nextToken: String(from + 2) } : {}) };
   },
@@ -128,7 +137,8 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
     const { reverseOrder, maxResults, nextToken } = body;
     const all = reverseOrder === true ? events.toReversed() : events;
     // Fewer than asked for, as the service may do.
-    const [from, size] = [Number(nextToken ?? 0), Math.ceil(Number(maxResults ?? 100) / 2)];
+    const from = Number(nextToken ?? 0);
+    const size = Math.ceil(Number(maxResults ?? 100) / 2);
     const more = from + size < all.length ? { nextToken: String(from + size) } : {};
     return { events: all.slice(from, from + size), ...more };
   },
@@ -148,7 +158,13 @@ function newExecution(arn: string, name: string, input: string): Stored {
     events.push({ id: events.length + 1, previousEventId: events.length, timestamp: start, type, ...details });
   add('ExecutionStarted');
   const execution: Stored = {
-    ...{ arn, name, input, start, events, status: 'RUNNING', ending: {} },
+    arn,
+    name,
+    input,
+    start,
+    events,
+    status: 'RUNNING',
+    ending: {},
     enter: (state, given = {}) =>
       add('TaskStateEntered', { stateEnteredEventDetails: { name: state, input: JSON.stringify(given) } }),
     succeed: (output) =>

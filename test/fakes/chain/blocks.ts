@@ -1,6 +1,6 @@
 import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
 import { getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { toHex, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 
 export interface ChainBlock {

@@ -18,15 +18,15 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { connectReplica, type Replica } from '../../../src/features/lightning/connect.ts';
 import { WriteRefused } from '../../../src/features/lightning/errors.ts';
-import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { encodeBatch, readBatches } from '../../../src/features/lightning/log/batch.ts';
-import { listLogFiles, getLogPath } from '../../../src/features/lightning/log/files.ts';
-import { encodeRecord, RECORD_HEADER_BYTES, RECORD } from '../../../src/features/lightning/log/record.ts';
-import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import { getLogPath, listLogFiles } from '../../../src/features/lightning/log/files.ts';
+import { encodeRecord, RECORD, RECORD_HEADER_BYTES } from '../../../src/features/lightning/log/record.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import { performHandshake } from '../../../src/features/lightning/plugin/open-replica.ts';
-import { inspectSpool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
-import { type SpoolReplica, Spooling } from '../../../src/features/lightning/plugin/spooling.ts';
+import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import { getSpoolFolder, inspectSpool } from '../../../src/features/lightning/plugin/spool.ts';
+import { Spooling, type SpoolReplica } from '../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport, Write } from '../../../src/features/lightning/ports.ts';
 import type { ReplicaServer } from '../../../src/features/lightning/replica/server.ts';
@@ -131,7 +131,8 @@ export class FaultyLife {
       await life.#startReplica();
       await life.#alice.node.start();
       await life.#alice.node.change([...SCHEMA, 'CREATE TABLE changes (tag INTEGER PRIMARY KEY, text TEXT)']);
-      const [often, seldom] = [Object.entries(life.#often), Object.entries(life.#seldom)];
+      const often = Object.entries(life.#often);
+      const seldom = Object.entries(life.#seldom);
       if (life.#maySpool) {
         often.push(['replica away for many changes', () => life.#changeAlone()]);
         seldom.push(['node lost while the replica was away', () => life.#loseNode()]);
@@ -337,7 +338,9 @@ export class FaultyLife {
     const restore = (...lost: RestoreSourceName[]) =>
       restoreNewest({
         connect: (lease = 0) => this.#connect(lease),
-        ...{ others: [], lost, to },
+        others: [],
+        lost,
+        to,
         saveLease: async (lease) => {
           this.#lease = lease;
         },
@@ -385,7 +388,8 @@ export class FaultyLife {
         .prepare('SELECT tag FROM changes')
         .all()
         .map(({ tag }) => Number(tag));
-    const [found, committed] = [new Set(tagsOf(database)), new Set(tagsOf(node.database))];
+    const found = new Set(tagsOf(database));
+    const committed = new Set(tagsOf(node.database));
     const answered = this.#sent[this.#answered];
     // The newest change may be there though the node has not committed it. Then it is the last that was sent, or one
     // after the last answer.
@@ -461,7 +465,9 @@ export class FaultyLife {
   }
 
   async #startReplica(): Promise<void> {
-    const [key, nodeKey, compactAt] = [this.#replicaKey, this.#nodeKey, this.#compactAt];
+    const key = this.#replicaKey;
+    const nodeKey = this.#nodeKey;
+    const compactAt = this.#compactAt;
     // So small that its files often change places.
     const journalSize = 64 * 1024;
     this.#replica = await startReplica({ folder: this.#replicaFolder, key, nodeKey, compactAt, journalSize });

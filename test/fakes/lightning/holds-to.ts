@@ -4,7 +4,11 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createMessageSplitter, parseMessage, serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
+import {
+  createMessageSplitter,
+  parseMessage,
+  serializeMessage,
+} from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import { contents } from './contents.ts';
 import { ModelNode } from './node.ts';
@@ -12,7 +16,8 @@ import { databaseAfter, type Request, sessions, whenRecorded } from './recording
 
 /** Says yes to everything. */
 function yes(): Worker {
-  const [input, output] = [new PassThrough(), new PassThrough()];
+  const input = new PassThrough();
+  const output = new PassThrough();
   const ended = Promise.withResolvers<string>();
   const cut = createMessageSplitter();
   input.on('data', (chunk: Buffer) => {

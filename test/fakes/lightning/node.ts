@@ -1,5 +1,9 @@
 import { DatabaseSync } from 'node:sqlite';
-import { createMessageSplitter, parseMessage, serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
+import {
+  createMessageSplitter,
+  parseMessage,
+  serializeMessage,
+} from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
 export interface ModelNodeOptions {

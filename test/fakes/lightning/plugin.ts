@@ -1,7 +1,11 @@
 import { PassThrough } from 'node:stream';
 import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
-import { type SupervisorOptions, superviseWorker, type Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { type WorkerOptions, runWorker } from '../../../src/features/lightning/plugin/worker.ts';
+import {
+  type SupervisorOptions,
+  superviseWorker,
+  type Worker,
+} from '../../../src/features/lightning/plugin/supervisor.ts';
+import { runWorker, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
 /** Of something that a killed process would do next. */
@@ -21,7 +25,10 @@ interface WorkHere extends Pick<WorkerOptions, 'pause' | 'spooling'> {
 
 /** A worker of the plugin without a process of its own. Killed, it neither hears, says nor does anything more. */
 export function workerHere({ open, pause, spooling }: WorkHere): Worker {
-  const [input, heard, said, output] = [new PassThrough(), new PassThrough(), new PassThrough(), new PassThrough()];
+  const input = new PassThrough();
+  const heard = new PassThrough();
+  const said = new PassThrough();
+  const output = new PassThrough();
   const ended = Promise.withResolvers<string>();
   const ends: (() => unknown)[] = [];
   let isDead = false;
@@ -47,7 +54,13 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
     return target;
   };
   const pauseAlive = async (ms: number) => (isDead ? never() : pause(ms));
-  void runWorker({ open: openAlive, pause: pauseAlive, input: heard, output: said, ...(spooling && { spooling }) }).then(
+  void runWorker({
+    open: openAlive,
+    pause: pauseAlive,
+    input: heard,
+    output: said,
+    ...(spooling && { spooling }),
+  }).then(
     () => ended.resolve('done'),
     (error: unknown) => ended.resolve(String(error)),
   );
@@ -55,8 +68,11 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
 }
 
 /** The whole plugin without processes of its own. */
-export function pluginHere(options: Pick<SupervisorOptions, 'startWorker' | 'pause' | 'isLastPlugin' | 'maxRequestBytes'>): Worker {
-  const [input, output] = [new PassThrough(), new PassThrough()];
+export function pluginHere(
+  options: Pick<SupervisorOptions, 'startWorker' | 'pause' | 'isLastPlugin' | 'maxRequestBytes'>,
+): Worker {
+  const input = new PassThrough();
+  const output = new PassThrough();
   const abort = new AbortController();
   const ended = superviseWorker({ ...options, input, output }, abort.signal).then(() => 'done');
   return { input, output, ended, kill: () => abort.abort() };

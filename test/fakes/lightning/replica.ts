@@ -15,7 +15,10 @@ export interface ReplicaForOne {
 export const startReplica = ({ nodeKey, compactAt = 2 ** 30, ...options }: ReplicaForOne): Promise<ReplicaServer> =>
   serveReplica({
     ...options,
-    ...{ nodes: new Map([['alice', [computePin(nodeKey)]]]), host: '127.0.0.1', port: 0 },
-    ...{ compactAt, verifyEvery: 86_400_000 },
+    nodes: new Map([['alice', [computePin(nodeKey)]]]),
+    host: '127.0.0.1',
+    port: 0,
+    compactAt,
+    verifyEvery: 86_400_000,
     warn: () => {},
   });

@@ -57,7 +57,8 @@ function written(payload: Buffer, version: string, form: AddressFormat): string 
 function unwritten(text: string, version: string, form: AddressFormat): Buffer | undefined {
   if (!/^[1-9A-HJ-NP-Za-km-z]+$/.test(text)) return undefined;
   const hex = Buffer.from(base58.decode(text)).toString('hex');
-  const [body, sum] = [hex.slice(0, -8), hex.slice(-8)];
+  const body = hex.slice(0, -8);
+  const sum = hex.slice(-8);
   const marks = version.match(/../g) ?? [];
   const size = Math.floor((body.length / 2 - marks.length) / marks.length) * 2;
   const parts = marks.map((_, n) =>

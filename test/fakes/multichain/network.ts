@@ -12,16 +12,20 @@ export interface Network {
 export function makeNetwork(count: number, name = 'chain-1'): Network {
   const bytes = () => randomBytes(4).toString('hex');
   const parameters = {
-    ...{ 'chain-name': name, 'genesis-hash': randomBytes(32).toString('hex') },
-    ...{ 'address-pubkeyhash-version': bytes(), 'address-scripthash-version': bytes() },
-    ...{ 'private-key-version': bytes(), 'address-checksum-value': bytes() },
+    'chain-name': name,
+    'genesis-hash': randomBytes(32).toString('hex'),
+    'address-pubkeyhash-version': bytes(),
+    'address-scripthash-version': bytes(),
+    'private-key-version': bytes(),
+    'address-checksum-value': bytes(),
   };
   const keys = Array.from({ length: count }, () => keyOf(randomBytes(32), parameters));
   const gold = (qty: number) => ({ block: 7, balance: [{ name: 'gold', assetref: '20-6490-53241', qty }] });
   return {
     keys,
     chain: {
-      ...{ parameters, height: 40 },
+      parameters,
+      height: 40,
       balances: new Map(keys.map(({ address }, n) => [address, gold(n + 1)])),
       permissions: keys.map(({ address }) => ({
         address,

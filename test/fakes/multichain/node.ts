@@ -371,7 +371,10 @@ function described(
   const members = script?.publicKeys.map((publicKey) => addressOfPublicKey(publicKey, form)) ?? [];
   const ismine = key !== undefined || (script !== undefined && members.every((each) => wallet.get(each)?.key));
   return {
-    ...{ address, ismine, iswatchonly: !ismine, isscript: isScript },
+    address,
+    ismine,
+    iswatchonly: !ismine,
+    isscript: isScript,
     ...(isScript && { script: 'nonstandard', hex: '', addresses: [] }),
     ...(key && { pubkey: key.publicKey, iscompressed: true }),
     ...(script && { script: 'multisig', hex: script.hex, addresses: members, sigsrequired: script.signatures }),

@@ -30,7 +30,8 @@ describeWithRecordings('pause and resume of the stand-in', () => {
     for (const { name, request, response, getinfo_after: after } of calls) {
       const { method, params } = JSON.parse(request?.body ?? '') as { method: string; params: unknown[] };
       expect({ name, ...answer(method, params), shown: shown() }).toMatchObject({
-        ...{ name, shown: after },
+        name,
+        shown: after,
         ...(({ result, error }) => ({ result, error }))(JSON.parse(response?.body ?? '') as Record<string, unknown>),
       });
     }

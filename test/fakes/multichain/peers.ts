@@ -42,8 +42,12 @@ export function makePeers(chain: Chain): Peers {
         [...there]
           .filter((node) => node !== self() && there.has(self()))
           .map((node, id) => ({
-            ...{ id, addr: `127.0.0.1:${portOf(node)}`, addrlocal: `127.0.0.1:${portOf(self())}` },
-            ...{ handshakelocal: greeting(self()), handshake: greeting(node), inbound: true },
+            id,
+            addr: `127.0.0.1:${portOf(node)}`,
+            addrlocal: `127.0.0.1:${portOf(self())}`,
+            handshakelocal: greeting(self()),
+            handshake: greeting(node),
+            inbound: true,
             ...(chain.parameters['anyone-can-connect'] === true && { handshakelocal: null, handshake: null }),
           })),
       // Asks nobody whether another node has spent it: that shows in a block.

@@ -43,7 +43,8 @@ const derivation = () =>
 function chainOf(reads: readonly Recording[], height: number): Chain {
   const balances = resultOf<Record<string, object[]>>(named(reads, 'getmultibalances.star'));
   return {
-    ...{ height, parameters: resultOf(named(reads, 'getblockchainparams')) },
+    height,
+    parameters: resultOf(named(reads, 'getblockchainparams')),
     balances: new Map(Object.entries(balances).map(([address, balance]) => [address, { block: 30, balance }])),
     permissions: resultOf(named(reads, 'listpermissions')),
     streams: resultOf(named(reads, 'liststreams')),
@@ -72,7 +73,10 @@ async function replayed(port: number, { request: asked }: Recording): Promise<{ 
   const { line = '', headers = [], body = '' } = asked ?? {};
   const [method, path] = line.split(' ');
   const sent = request({
-    ...{ port, host: '127.0.0.1', method, path },
+    port,
+    host: '127.0.0.1',
+    method,
+    path,
     headers: Object.fromEntries(headers.filter(([name]) => name !== 'Host')),
   });
   sent.end(body);

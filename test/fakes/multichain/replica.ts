@@ -24,8 +24,10 @@ export async function makeReplica(folder: string, { port, password, keys }: Sett
     await mkdir(join(folder, name), { recursive: true });
   }
   const files = {
-    ...{ 'params.dat': 'chain-name = chain-1\n', 'multichain.conf': 'rpcuser=multichainrpc\n' },
-    ...{ 'wallet.dat': walletDat(own), 'debug.log': 'not needed' },
+    'params.dat': 'chain-name = chain-1\n',
+    'multichain.conf': 'rpcuser=multichainrpc\n',
+    'wallet.dat': walletDat(own),
+    'debug.log': 'not needed',
     'stand-in.json': JSON.stringify({
       port,
       password,

@@ -42,7 +42,10 @@ export interface Proposal {
   readonly signers: readonly Account[];
 }
 
-const [STATE_ROOT, NUMBER, TIMESTAMP, EXTRA] = [3, 8, 11, 12];
+const STATE_ROOT = 3;
+const NUMBER = 8;
+const TIMESTAMP = 11;
+const EXTRA = 12;
 const VANITY = new Uint8Array(32);
 export const EMPTY_ROOT = keccak(RLP.encode(Buffer.of()));
 export const NO_OMMERS = keccak(RLP.encode([]));

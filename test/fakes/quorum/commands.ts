@@ -34,16 +34,27 @@ export interface Machine {
 
 const SWITCHES = ['nodiscover', 'ipcdisable', 'http', 'mine', 'raft', 'qlight.client'];
 const SETTINGS = [
-  ...['datadir', 'config', 'cache', 'networkid', 'syncmode', 'nat', 'maxpeers', 'pcscdpath', 'exec', 'miner.threads'],
-  ...['http.addr', 'http.port', 'http.api', 'istanbul.blockperiod', 'istanbul.requesttimeout'],
-  ...[
-    'gcmode',
-    'raftport',
-    'raftjoinexisting',
-    'raftlogdir',
-    'qlight.client.serverNode',
-    'qlight.client.serverNodeRPC',
-  ],
+  'datadir',
+  'config',
+  'cache',
+  'networkid',
+  'syncmode',
+  'nat',
+  'maxpeers',
+  'pcscdpath',
+  'exec',
+  'miner.threads',
+  'http.addr',
+  'http.port',
+  'http.api',
+  'istanbul.blockperiod',
+  'istanbul.requesttimeout',
+  'gcmode',
+  'raftport',
+  'raftjoinexisting',
+  'raftlogdir',
+  'qlight.client.serverNode',
+  'qlight.client.serverNodeRPC',
 ];
 const OPTIONS = Object.fromEntries([
   ...SWITCHES.map((name) => [name, { type: 'boolean' }]),

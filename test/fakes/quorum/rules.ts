@@ -49,9 +49,21 @@ export function buildGenesisBlock(genesis: Genesis): ExecutedBlock {
     ]),
   );
   const header = [
-    ...[new Uint8Array(32), NO_OMMERS, new Uint8Array(20), computeStateRoot(state), EMPTY_ROOT, EMPTY_ROOT],
-    ...[new Uint8Array(256), BigInt(genesis.difficulty), 0, BigInt(genesis.gasLimit), 0, BigInt(genesis.timestamp)],
-    ...[toBytes(genesis.extraData), toBytes(genesis.mixHash), new Uint8Array(8)],
+    new Uint8Array(32),
+    NO_OMMERS,
+    new Uint8Array(20),
+    computeStateRoot(state),
+    EMPTY_ROOT,
+    EMPTY_ROOT,
+    new Uint8Array(256),
+    BigInt(genesis.difficulty),
+    0,
+    BigInt(genesis.gasLimit),
+    0,
+    BigInt(genesis.timestamp),
+    toBytes(genesis.extraData),
+    toBytes(genesis.mixHash),
+    new Uint8Array(8),
   ];
   return { ...decodeBlock(RLP.encode([header, [], []]), detectEngine(genesis.config)), state };
 }

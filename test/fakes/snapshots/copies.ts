@@ -41,7 +41,8 @@ export const copyCalls: Handlers = {
     const { course, madeAt } = born(world, id);
     const gone = () => at.snapshots.get(shape.DBSnapshotIdentifier ?? '') !== from;
     world.snapshots.set(id, {
-      ...{ shape: { ...copy, SnapshotCreateTime: world.now() }, madeAt },
+      shape: { ...copy, SnapshotCreateTime: world.now() },
+      madeAt,
       course: copying(course, gone),
     });
     return { DBSnapshot: seenSnapshot(world, found(world.snapshots, id, '', '')) };
@@ -50,7 +51,8 @@ export const copyCalls: Handlers = {
     const id = idIn(params, 'TargetDBClusterSnapshotIdentifier');
     const taken = world.clusterSnapshots;
     refuseNew(world, taken, id, 'DBClusterSnapshotAlreadyExistsFault', 'SnapshotQuotaExceeded');
-    const [arn, code] = [text(params, 'SourceDBClusterSnapshotIdentifier'), 'DBClusterSnapshotNotFoundFault'];
+    const arn = text(params, 'SourceDBClusterSnapshotIdentifier');
+    const code = 'DBClusterSnapshotNotFoundFault';
     const at = worldOf(world, arn, code);
     const named = idIn(params, 'SourceDBClusterSnapshotIdentifier');
     const from = found(at.clusterSnapshots, named, code, 'DBClusterSnapshot');
@@ -65,7 +67,8 @@ export const copyCalls: Handlers = {
     const { course, madeAt } = born(world, id);
     const gone = () => at.clusterSnapshots.get(named) !== from;
     taken.set(id, {
-      ...{ shape: { ...copy, SnapshotCreateTime: world.now() }, madeAt },
+      shape: { ...copy, SnapshotCreateTime: world.now() },
+      madeAt,
       course: copying(course, gone),
     });
     return { DBClusterSnapshot: seenClusterSnapshot(world, found(taken, id, '', '')) };

@@ -26,8 +26,10 @@ export const databaseCalls: Handlers = {
     const { some: records, ...more } = page(some, params);
     return {
       DBInstances: records.map((each) => ({
-        ...{ InstanceCreateTime: new Date(each.madeAt), LatestRestorableTime: reachOf(world, each)?.to },
-        ...{ ...each.shape, DBInstanceStatus: statusOf(world, each).status },
+        InstanceCreateTime: new Date(each.madeAt),
+        LatestRestorableTime: reachOf(world, each)?.to,
+        ...each.shape,
+        DBInstanceStatus: statusOf(world, each).status,
       })),
       ...more,
     };
@@ -39,8 +41,11 @@ export const databaseCalls: Handlers = {
     const { some: records, ...more } = page(all, params);
     return {
       DBClusters: records.map((each) => ({
-        ...{ ClusterCreateTime: new Date(each.madeAt), EarliestRestorableTime: reachOf(world, each)?.from },
-        ...{ LatestRestorableTime: reachOf(world, each)?.to, ...each.shape, Status: statusOf(world, each).status },
+        ClusterCreateTime: new Date(each.madeAt),
+        EarliestRestorableTime: reachOf(world, each)?.from,
+        LatestRestorableTime: reachOf(world, each)?.to,
+        ...each.shape,
+        Status: statusOf(world, each).status,
       })),
       ...more,
     };
@@ -65,7 +70,8 @@ export const databaseCalls: Handlers = {
     const id = idIn(params, 'DBClusterIdentifier');
     const all = loggedAs(world, world.clusters, id, 'DBClusterAutomatedBackupNotFoundFault');
     const named = all.map(({ resource, ...each }) => ({
-      ...{ DBClusterIdentifier: id, DbClusterResourceId: resource },
+      DBClusterIdentifier: id,
+      DbClusterResourceId: resource,
       ...each,
     }));
     return { DBClusterAutomatedBackups: named };

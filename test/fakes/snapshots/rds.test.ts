@@ -118,15 +118,19 @@ test('restores stand beside what they were taken of, and a cluster gets its memb
   const ids = { DBClusterSnapshotIdentifier: 'whole', DBClusterIdentifier: 'aurora' };
   await client.send(new CreateDBClusterSnapshotCommand(ids));
   const restore = new RestoreDBInstanceFromDBSnapshotCommand({
-    ...{ DBInstanceIdentifier: 'restored', DBSnapshotIdentifier: 'one' },
-    ...{ DBSubnetGroupName: 'private', VpcSecurityGroupIds: ['sg-1', 'sg-2'] },
+    DBInstanceIdentifier: 'restored',
+    DBSnapshotIdentifier: 'one',
+    DBSubnetGroupName: 'private',
+    VpcSecurityGroupIds: ['sg-1', 'sg-2'],
   });
   await expect(client.send(restore)).rejects.toThrow('creating');
   pass(120);
   await client.send(restore);
   await client.send(
     new RestoreDBClusterFromSnapshotCommand({
-      ...{ DBClusterIdentifier: 'beside', SnapshotIdentifier: 'whole', Engine: 'aurora-postgresql' },
+      DBClusterIdentifier: 'beside',
+      SnapshotIdentifier: 'whole',
+      Engine: 'aurora-postgresql',
     }),
   );
   const member = { DBInstanceIdentifier: 'beside-1', DBClusterIdentifier: 'beside', Engine: 'aurora-postgresql' };
@@ -146,7 +150,8 @@ test('restores stand beside what they were taken of, and a cluster gets its memb
 });
 
 describe('between two accounts and Regions', () => {
-  const [KEY, THEIR_KEY] = ['arn:aws:kms:eu-central-1:111111111111:key/1', 'arn:aws:kms:eu-west-1:222222222222:key/2'];
+  const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/1';
+  const THEIR_KEY = 'arn:aws:kms:eu-west-1:222222222222:key/2';
   const SOURCE = 'arn:aws:rds:eu-central-1:111111111111:snapshot:one';
 
   async function accounts() {
@@ -158,7 +163,9 @@ describe('between two accounts and Regions', () => {
     const share = (AttributeName = 'restore') =>
       first.client().send(
         new ModifyDBSnapshotAttributeCommand({
-          ...{ DBSnapshotIdentifier: 'one', AttributeName, ValuesToAdd: ['222222222222'] },
+          DBSnapshotIdentifier: 'one',
+          AttributeName,
+          ValuesToAdd: ['222222222222'],
         }),
       );
     const copy = (KmsKeyId: string | undefined = THEIR_KEY) => {
@@ -182,7 +189,10 @@ describe('between two accounts and Regions', () => {
     await copy();
     expect(second.log.at(-1)?.params['PreSignedUrl']).toMatch(/^https:\/\/rds\.eu-central-1\..*X-Amz-Signature=/);
     expect(await seen(second.client(), 'copy')).toMatchObject({
-      ...{ Status: 'copying', KmsKeyId: THEIR_KEY, TagList: [], SourceDBSnapshotIdentifier: SOURCE },
+      Status: 'copying',
+      KmsKeyId: THEIR_KEY,
+      TagList: [],
+      SourceDBSnapshotIdentifier: SOURCE,
       DBSnapshotArn: 'arn:aws:rds:eu-west-1:222222222222:snapshot:copy',
     });
     const ValuesToRemove = ['222222222222'];

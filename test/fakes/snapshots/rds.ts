@@ -30,16 +30,21 @@ const CALLS: Handlers = { ...snapshotCalls, ...copyCalls, ...databaseCalls };
 /** Behaves as `rds.md` says. */
 export function fakeRds({ now, account = '111111111111', region = 'eu-central-1', calls = {} }: FakeRdsProps) {
   const world: World = {
-    ...{ now, account, region },
-    ...{
-      instances: new Map(),
-      clusters: new Map(),
-      retained: new Map(),
-      snapshots: new Map(),
-      clusterSnapshots: new Map(),
-    },
-    ...{ quota: 100, disabledKeys: new Set(), course: () => availableAfter(120) },
-    ...{ closedKeys: new Set(), defaultKeys: new Set(), shared: new Map(), elsewhere: [] },
+    now,
+    account,
+    region,
+    instances: new Map(),
+    clusters: new Map(),
+    retained: new Map(),
+    snapshots: new Map(),
+    clusterSnapshots: new Map(),
+    quota: 100,
+    disabledKeys: new Set(),
+    course: () => availableAfter(120),
+    closedKeys: new Set(),
+    defaultKeys: new Set(),
+    shared: new Map(),
+    elsewhere: [],
   };
   const handlers: Handlers = { ...CALLS, ...calls };
   const log: Called[] = [];
@@ -65,7 +70,9 @@ export function fakeRds({ now, account = '111111111111', region = 'eu-central-1'
   const client = (more: RDSClientConfig): RDSClient =>
     new RDSClient({ region, credentials: { accessKeyId: 'key', secretAccessKey: 'secret' }, ...more });
   return {
-    ...{ world, log, call },
+    world,
+    log,
+    call,
     /** What to do to each call; none by default. */
     onCall: (fault: (call: Called) => Fault | undefined) => void (state.fault = fault),
     /** The SDK's client, with no network between. */

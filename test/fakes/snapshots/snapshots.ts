@@ -95,8 +95,15 @@ function ofInstance(world: World, id: string, { shape: source }: Instance, param
   const { DBInstanceIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
     ...named(world, id),
-    ...{ DBInstanceIdentifier, Engine, EngineVersion, AllocatedStorage, SnapshotType: 'manual' },
-    ...{ Encrypted: StorageEncrypted, KmsKeyId, SnapshotCreateTime: world.now(), TagList: tagsIn(params) },
+    DBInstanceIdentifier,
+    Engine,
+    EngineVersion,
+    AllocatedStorage,
+    SnapshotType: 'manual',
+    Encrypted: StorageEncrypted,
+    KmsKeyId,
+    SnapshotCreateTime: world.now(),
+    TagList: tagsIn(params),
   };
 }
 
@@ -104,8 +111,15 @@ function ofCluster(world: World, id: string, { shape: source }: Cluster, params:
   const { DBClusterIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
     ...namedOfCluster(world, id),
-    ...{ DBClusterIdentifier, Engine, EngineVersion, AllocatedStorage, SnapshotType: 'manual' },
-    ...{ StorageEncrypted, KmsKeyId, SnapshotCreateTime: world.now(), TagList: tagsIn(params) },
+    DBClusterIdentifier,
+    Engine,
+    EngineVersion,
+    AllocatedStorage,
+    SnapshotType: 'manual',
+    StorageEncrypted,
+    KmsKeyId,
+    SnapshotCreateTime: world.now(),
+    TagList: tagsIn(params),
   };
 }
 

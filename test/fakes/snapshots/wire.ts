@@ -68,7 +68,12 @@ function listed(value: unknown): unknown {
 
 /** Names that the query protocol puts between a list and its items. */
 const LISTED: Readonly<Record<string, true>> = {
-  ...{ Tag: true, Filter: true, Value: true, member: true, AvailabilityZone: true, VpcSecurityGroupId: true },
+  Tag: true,
+  Filter: true,
+  Value: true,
+  member: true,
+  AvailabilityZone: true,
+  VpcSecurityGroupId: true,
   AttributeValue: true,
 };
 

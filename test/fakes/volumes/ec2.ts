@@ -134,7 +134,12 @@ function volumeShape(volumeId: string, volumes: ReadonlyMap<string, FakeVolume>)
   if (volume === undefined) throw new Refusal('InvalidVolume.NotFound', `The volume '${volumeId}' does not exist.`);
   const { instance, device, key, type = 'gp3' } = volume;
   return {
-    ...{ volumeId, size: 500, availabilityZone: 'eu-central-1a', status: 'in-use', volumeType: type, iops: 3000 },
+    volumeId,
+    size: 500,
+    availabilityZone: 'eu-central-1a',
+    status: 'in-use',
+    volumeType: type,
+    iops: 3000,
     ...(type === 'gp3' && { throughput: 125 }),
     ...(key && { encrypted: true, kmsKeyId: key }),
     attachmentSet: instance === undefined ? [] : [{ volumeId, instanceId: instance, device, status: 'attached' }],

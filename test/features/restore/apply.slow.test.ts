@@ -53,20 +53,31 @@ describeWithPostgres('restore apply', () => {
         leftOut: [],
       },
       {
-        ...{ component: 'participant', database: 'plain_participant', lost: [], leftOut: [] },
+        component: 'participant',
+        database: 'plain_participant',
+        lost: [],
+        leftOut: [],
         keptAs: 'plain_participant_before_validator-1-1',
       },
     ]);
     expect(seen.filter(({ kind }) => kind !== 'restoring').map(({ kind }) => kind)).toEqual([
-      ...['checked', 'checked', 'in-place', 'in-place'],
+      'checked',
+      'checked',
+      'in-place',
+      'in-place',
     ]);
     expect(await world.databases('plain')).toEqual([
-      ...['plain_app', 'plain_app_before_validator-1-1'],
-      ...['plain_participant', 'plain_participant_before_validator-1-1'],
+      'plain_app',
+      'plain_app_before_validator-1-1',
+      'plain_participant',
+      'plain_participant_before_validator-1-1',
     ]);
     expect([await rowsIn('plain_app'), await rowsIn('plain_app_before_validator-1-1')]).toEqual([4, 0]);
     expect(parseRestoreMark(await commentOf('plain_app_before_validator-1-1'))).toMatchObject({
-      ...{ set: 'validator-1/1', state: 'replaced', plan: plan.id, fencedBy: 'a test' },
+      set: 'validator-1/1',
+      state: 'replaced',
+      plan: plan.id,
+      fencedBy: 'a test',
     });
   });
 
@@ -89,7 +100,8 @@ describeWithPostgres('restore apply', () => {
       { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
     ]);
     expect((await applyPlan(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
-      ...['twice_app_before_validator-1-1.2', 'twice_participant_before_validator-1-1.2'],
+      'twice_app_before_validator-1-1.2',
+      'twice_participant_before_validator-1-1.2',
     ]);
     expect([await rowsIn('twice_app'), await rowsIn('twice_app_before_validator-1-1.2')]).toEqual([4, 5]);
     await undoPlan(again(plan), options);
@@ -184,7 +196,8 @@ describeWithPostgres('restore apply', () => {
     const { plan, options, admin } = await ownedBy('landlord', 'rented');
     await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
     await expect(applyPlan(plan, as('tenant', options))).rejects.toMatchObject({
-      ...{ name: 'NotTheOwner', kind: 'refused' },
+      name: 'NotTheOwner',
+      kind: 'refused',
       message: 'database rented_app belongs to landlord, and tenant may not act as landlord',
     });
     expect(await world.databases('rented')).toEqual(['rented_app', 'rented_participant']);
@@ -232,7 +245,8 @@ describeWithPostgres('restore apply', () => {
     const { plan, options } = await world.target('stale');
     const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
     await expect(applyPlan(plan, late)).rejects.toMatchObject({
-      ...{ name: 'NoSafeSet', kind: 'refused' },
+      name: 'NoSafeSet',
+      kind: 'refused',
       message: expect.stringContaining('it is 31.0 days old; the limit is 30'),
     });
     await expect(previewPlan(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
@@ -269,7 +283,10 @@ describeWithPostgres('restore apply', () => {
     await applyPlan(plan, options);
     expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
     expect(await world.databases('back')).toEqual([
-      ...['back_app', 'back_app_validator-1-1', 'back_participant', 'back_participant_validator-1-1'],
+      'back_app',
+      'back_app_validator-1-1',
+      'back_participant',
+      'back_participant_validator-1-1',
     ]);
     expect(await rowsIn('back_app')).toBe(0);
     expect(await applyPlan(plan, options)).toHaveLength(2);
@@ -286,7 +303,8 @@ describeWithPostgres('restore apply', () => {
     await applyPlan(app, options);
     const there = await world.databases('whole');
     const partial = {
-      ...{ name: 'PartialUndo', kind: 'refused' },
+      name: 'PartialUndo',
+      kind: 'refused',
       message: 'participant alone would go back, and whole_app would stay: the node would fork',
     };
     await expect(undoPlan(plan, options)).rejects.toMatchObject(partial);
@@ -342,7 +360,8 @@ describeWithPostgres('restore apply', () => {
     await sql('postgres', 'ALTER DATABASE others_participant RENAME TO others_third');
     await sql('postgres', 'ALTER DATABASE others_app RENAME TO others_participant');
     await expect(applyPlan(again(plan), options)).rejects.toMatchObject({
-      ...{ name: 'ForeignDatabase', message: expect.stringContaining('others_participant is that of a validator-app') },
+      name: 'ForeignDatabase',
+      message: expect.stringContaining('others_participant is that of a validator-app'),
     });
     expect(await rowsIn('others_third')).toBeGreaterThan(0);
   });
@@ -357,7 +376,8 @@ describeWithPostgres('restore apply', () => {
     await admin.end();
     const name = 'subscribed_app_before_validator-1-1';
     await expect(remove(name, as('subscriber', options))).rejects.toMatchObject({
-      ...{ name: 'ForeignSubscription', kind: 'refused' },
+      name: 'ForeignSubscription',
+      kind: 'refused',
       message: `database ${name} was not removed: it has the subscription feed of postgres`,
     });
     expect((await remove(name, options)).removed).toHaveLength(1);
@@ -395,7 +415,10 @@ describeWithPostgres('restore apply', () => {
     [
       'the wrong identity',
       'WrongIdentity',
-      async (plan, options) => [plan, { ...options, decrypt: createAgeDecryption((await generateAgeIdentity()).identity) }],
+      async (plan, options) => [
+        plan,
+        { ...options, decrypt: createAgeDecryption((await generateAgeIdentity()).identity) },
+      ],
     ],
   ])('refuses %s', async (_, name, change) => {
     const { plan, options } = await world.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
@@ -406,7 +429,8 @@ describeWithPostgres('restore apply', () => {
     const { plan, options } = await world.target('used');
     const client = await connectTo(`${world.network.server.url('used_participant')}?application_name=canton`);
     await expect(applyPlan(plan, options)).rejects.toMatchObject({
-      ...{ name: 'TargetInUse', kind: 'refused' },
+      name: 'TargetInUse',
+      kind: 'refused',
       message: expect.stringMatching(
         /^database used_participant is in use by canton \(user postgres, from 127.0.0.1, since \S+Z\)$/,
       ),
@@ -440,7 +464,8 @@ describeWithPostgres('restore apply', () => {
       if (kind === 'restoring') writing ??= sql('crept_app', 'INSERT INTO orders VALUES (1), (2)');
     };
     await expect(applyPlan(plan, { ...options, onStep })).rejects.toMatchObject({
-      ...{ name: 'TargetInUse', kind: 'refused' },
+      name: 'TargetInUse',
+      kind: 'refused',
       message: expect.stringMatching(
         /^database crept_app is in use by a program (without a name|that has changed 2 rows)/,
       ),
@@ -472,7 +497,8 @@ describeWithPostgres('restore apply', () => {
     const { plan, options } = await world.target('older');
     await world.backup('second');
     await expect(applyPlan(plan, options)).rejects.toMatchObject({
-      ...{ name: 'PlanOutdated', kind: 'refused' },
+      name: 'PlanOutdated',
+      kind: 'refused',
       message: expect.stringContaining('set validator-1/2 was sealed after it'),
     });
     const head = join(world.folder, 'vault/sets/validator-1/manifests/00000002.json');

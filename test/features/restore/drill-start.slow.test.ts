@@ -5,7 +5,11 @@ import { type DrillStep, stepper } from '../../../src/features/restore/apply/dri
 import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 
 const login = {
-  ...{ host: '127.0.0.1', port: '5432', database: 'validator-app', user: 'node', password: 'made here' },
+  host: '127.0.0.1',
+  port: '5432',
+  database: 'validator-app',
+  user: 'node',
+  password: 'made here',
   url: 'postgres://node@127.0.0.1:5432/validator-app',
 };
 
@@ -20,7 +24,9 @@ async function rehearse(
   const order = {
     // The shell's child must end too.
     command: `sh -c '"${process.execPath}" -e "$PROGRAM" & wait $!'`,
-    ...{ staySeconds, cwd: tmpdir(), environment: { ...process.env, PROGRAM: program } },
+    staySeconds,
+    cwd: tmpdir(),
+    environment: { ...process.env, PROGRAM: program },
     ...(healthy !== undefined && { healthy }),
   };
   await rehearseStart(order, new Map([['validator-app', login]]), stepper(steps, options), options);

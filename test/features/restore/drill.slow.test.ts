@@ -29,8 +29,14 @@ describeWithPostgres('a drill', () => {
     return { ...server, stop };
   };
   const options = (): DrillOptions => ({
-    ...{ vault: world.vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, environment: process.env, startServer },
-    ...{ decrypt: createAgeDecryption(world.identity), clock: { now: () => new Date() }, elapsed: () => performance.now() },
+    vault: world.vault,
+    publicKeys: [world.keys.publicKey],
+    protocolNamed: getProtocol,
+    environment: process.env,
+    startServer,
+    decrypt: createAgeDecryption(world.identity),
+    clock: { now: () => new Date() },
+    elapsed: () => performance.now(),
   });
   const copied = async (name: string): Promise<{ vault: Vault; path: (key: string) => string }> => {
     const folder = join(world.folder, name);
@@ -62,7 +68,12 @@ describeWithPostgres('a drill', () => {
     const result = await drill('validator-1', 1, { ...options(), vault });
     const keys = await Promise.all([1, 2, 3].map(() => recordDrill(vault, world.keys.signer, result)));
     expect(keys.sort()).toEqual([1, 2, 3].map((n) => `drills/validator-1/0000000${n}.json`));
-    const report = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'structure' });
+    const report = await verifyVault({
+      vault,
+      publicKeys: [world.keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'structure',
+    });
     expect([report.status, report.findings]).toEqual(['proven', []]);
   });
 
@@ -74,7 +85,9 @@ describeWithPostgres('a drill', () => {
     await writeFile(file, bytes);
     const { outcome, steps } = await drill('validator-1', 1, { ...options(), vault });
     expect([outcome, steps.at(-1)?.name, steps.at(-1)?.text]).toEqual([
-      ...['failed', 'restore participant', expect.stringMatching(/^(AgeDamaged|ArtifactDamaged)/)],
+      'failed',
+      'restore participant',
+      expect.stringMatching(/^(AgeDamaged|ArtifactDamaged)/),
     ]);
     expect(running).toBe(0);
   });

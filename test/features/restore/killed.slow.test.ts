@@ -39,8 +39,13 @@ describeWithPostgres('a restore that is killed', () => {
       ]),
     );
     const doom: Doom = {
-      ...{ plan, urls, at, count, vault: join(world.folder, 'vault') },
-      ...{ publicKey: world.keys.publicKey, identity: world.identity },
+      plan,
+      urls,
+      at,
+      count,
+      vault: join(world.folder, 'vault'),
+      publicKey: world.keys.publicKey,
+      identity: world.identity,
     };
     const child = spawn(process.execPath, [join(import.meta.dirname, '../../support/restore/apply-and-die.ts')], {
       stdio: ['pipe', 'inherit', 'inherit'],
@@ -64,7 +69,8 @@ describeWithPostgres('a restore that is killed', () => {
     const name = `on_${POINTS.findIndex((point) => point[0] === at && point[1] === count)}`;
     const { plan, options } = await killedAt(name, at, count);
     expect((await eventually(() => applyPlan(plan, options))).map(({ keptAs }) => keptAs)).toEqual([
-      ...[`${name}_app_before_validator-1-1`, `${name}_participant_before_validator-1-1`],
+      `${name}_app_before_validator-1-1`,
+      `${name}_participant_before_validator-1-1`,
     ]);
     expect(await ledgerEnd(`${name}_participant`)).toHaveLength(1);
     expect(await world.databases(name)).toHaveLength(4);

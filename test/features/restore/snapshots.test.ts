@@ -74,7 +74,8 @@ let heights: Record<string, number | undefined>;
 let reach: LogWindow | undefined;
 
 beforeEach(async () => {
-  const [vault, keys] = [new MemoryVault(), newKeys()];
+  const vault = new MemoryVault();
+  const keys = newKeys();
   const now = () => new Date('2026-11-01T00:00:00Z');
   const steps = toySteps({ vault, keys, protocol, now }, toyRun('2026-11-01T00:00:00Z'));
   const captures = snapshotCaptures(vault, { ledger: 'cluster' }, now);
@@ -91,19 +92,27 @@ beforeEach(async () => {
   plan = planRestore({
     id: 'a plan',
     createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
-    ...{ vault: vault.url, manifest, deployment: buildDeploymentSteps(undefined), protocol, targets, digest: sha256 },
+    vault: vault.url,
+    manifest,
+    deployment: buildDeploymentSteps(undefined),
+    protocol,
+    targets,
+    digest: sha256,
     accepted: [],
     artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
   });
   rds = toyRds();
   heights = { app: 5, ledger: 7 };
   reach = {
-    ...{ from: Date.parse('2026-10-25T00:00:00Z'), to: Date.parse('2026-11-01T01:55:00Z') },
+    from: Date.parse('2026-10-25T00:00:00Z'),
+    to: Date.parse('2026-11-01T01:55:00Z'),
     now: Date.parse('2026-11-01T02:00:00Z'),
   };
   let seconds = 0;
   options = {
-    ...{ ...prove, copies: rds.copies, fencedBy: 'a test' },
+    ...prove,
+    copies: rds.copies,
+    fencedBy: 'a test',
     lookAtLog: async () => reach,
     clock: { now: () => new Date(Date.parse('2026-11-01T02:00:00Z') + seconds * 1000) },
     pause: async (wait) => void (seconds += wait),
@@ -119,11 +128,17 @@ describe('a restore of snapshots', () => {
     const { copies, unasked } = await restoreSnapshots(plan, options);
     expect(copies).toEqual([
       {
-        ...{ component: 'app', kind: 'instance', identifier: 'db-app-toy-1-1', old: 'db-app' },
+        component: 'app',
+        kind: 'instance',
+        identifier: 'db-app-toy-1-1',
+        old: 'db-app',
         endpoint: { host: 'db-app-toy-1-1.example.com', port: 5433 },
       },
       {
-        ...{ component: 'ledger', kind: 'cluster', identifier: 'db-ledger-toy-1-1', old: 'db-ledger' },
+        component: 'ledger',
+        kind: 'cluster',
+        identifier: 'db-ledger-toy-1-1',
+        old: 'db-ledger',
         endpoint: { host: 'db-ledger-toy-1-1.example.com', port: 5433 },
       },
     ]);

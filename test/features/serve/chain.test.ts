@@ -11,7 +11,8 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 /** A server of one chain, and the operator who sets it meanwhile. */
 function chainServer(start: string, initial: ChainSettings) {
-  const [time, vault] = [new FakeTime(start), new MemoryVault()];
+  const time = new FakeTime(start);
+  const vault = new MemoryVault();
   const runs: string[] = [];
   const notices: Notice[] = [];
   const pings: string[] = [];
@@ -46,12 +47,19 @@ function chainServer(start: string, initial: ChainSettings) {
       },
     },
     alarms: alarmBoard({ network: 'acme', clock: time, channels: [{ name: 'test', tell }], warn: () => {} }),
-    ...{ clock: time, pause: time.pause, log: (line: string) => void lines.push(line) },
+    clock: time,
+    pause: time.pause,
+    log: (line: string) => void lines.push(line),
     provenSince: async (_, since) => [...sealed.values()].find((at) => at >= since),
     ping: async () => void pings.push(time.now().toISOString()),
   };
   const set = (change: Parameters<typeof updateChainSettings>[3]) =>
-    updateChainSettings({ vault, clock: time, network: NetworkName.parse('acme'), by: 'ann' }, 'consortium', initial, change);
+    updateChainSettings(
+      { vault, clock: time, network: NetworkName.parse('acme'), by: 'ann' },
+      'consortium',
+      initial,
+      change,
+    );
   return { time, vault, node, ports, runs, notices, pings, lines, set, long };
 }
 

@@ -19,7 +19,7 @@ import {
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { assertEnoughSpace, DiskTooFull } from '../../../src/local/free-space.ts';
-import { type ValueStore, createJsonStore } from '../../../src/local/json-store.ts';
+import { createJsonStore, type ValueStore } from '../../../src/local/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { bodyOf, serve } from '../../support/loopback.ts';
 import { failureOf } from '../../support/said.ts';
@@ -27,8 +27,15 @@ import { failureOf } from '../../support/said.ts';
 const START = '2026-11-21T04:00:00Z';
 const signal = new AbortController().signal;
 const notice: Notice = {
-  ...{ format: 'ledgerhold/notice/1', network: 'net', node: 'a', alarm: 'RUN_FAILED', state: 'raised', at: START },
-  ...{ means: 'a run failed', what: 'down "; rm -rf /', runbook: 'docs/runbooks/run-failed.md' },
+  format: 'ledgerhold/notice/1',
+  network: 'net',
+  node: 'a',
+  alarm: 'RUN_FAILED',
+  state: 'raised',
+  at: START,
+  means: 'a run failed',
+  what: 'down "; rm -rf /',
+  runbook: 'docs/runbooks/run-failed.md',
 };
 
 let dir = '';
@@ -51,7 +58,9 @@ describe('a notifying command', () => {
       writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
     await (await program('tells', code)).tell(notice, signal);
     expect(JSON.parse(await readFile(join(dir, 'told'), 'utf8'))).toEqual({
-      ...{ stdin: notice, LEDGERHOLD_ALARM: 'RUN_FAILED', LEDGERHOLD_WHAT: notice.what },
+      stdin: notice,
+      LEDGERHOLD_ALARM: 'RUN_FAILED',
+      LEDGERHOLD_WHAT: notice.what,
     });
   });
 

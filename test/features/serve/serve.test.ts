@@ -4,7 +4,7 @@ import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board
 import { type ServePorts, serve, serveOnce } from '../../../src/features/serve/serve.ts';
 import type { RunEnd, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
-import { isSealed, findNewestVerifiedSet } from '../../../src/vault/sets/newest.ts';
+import { findNewestVerifiedSet, isSealed } from '../../../src/vault/sets/newest.ts';
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -42,7 +42,11 @@ function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<Ser
   const tell = async (notice: Notice) => void notices.push(notice);
   const alarms = alarmBoard({ network: 'net', clock: time, channels: [{ name: 'test', tell }], warn: () => {} });
   const ports: ServePorts = {
-    ...{ steps, alarms, clock: time, pause: time.pause, log: () => {} },
+    steps,
+    alarms,
+    clock: time,
+    pause: time.pause,
+    log: () => {},
     provenSince: async (name, since) =>
       [...sealedSlots].findLast(([key, at]) => key.startsWith(`${name} `) && at >= since)?.[1],
     ping: async () => void mark('ping'),

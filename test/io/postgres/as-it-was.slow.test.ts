@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type pg from 'pg';
-import { type LeftOut, isMissingRequiredObject } from '../../../src/core/restore/left-out.ts';
+import { isMissingRequiredObject, type LeftOut } from '../../../src/core/restore/left-out.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { openDump, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
@@ -88,7 +88,8 @@ describeWithPostgres('a database that has everything', () => {
     const origin = new Set(await schemaOf('origin'));
     const changed = (await schemaOf(database)).filter((line) => !origin.has(line));
     expect(changed).toEqual([
-      ...['ALTER FUNCTION public.noted() OWNER TO node;', 'ALTER TABLE ledger.audited OWNER TO node;'],
+      'ALTER FUNCTION public.noted() OWNER TO node;',
+      'ALTER TABLE ledger.audited OWNER TO node;',
     ]);
   };
 
@@ -162,15 +163,23 @@ describeWithPostgres('a database that has everything', () => {
     ])
       await guarded.query(statement);
     await guarded.end();
-    const [before, its] = [await schemaOf('guarded'), await dumped('guarded', '-Fc', '-Z0')];
+    const before = await schemaOf('guarded');
+    const its = await dumped('guarded', '-Fc', '-Z0');
     await admin.query('ALTER ROLE report RENAME TO gone');
     await admin.query('ALTER ROLE "the owner" RENAME TO "gone too"');
 
     const leftOut = await restoreAs(ROLES.node, 'regained', its);
     expect(titles(leftOut)).toEqual([
-      ...['FUNCTION public.low(text)', 'FUNCTION public.quiet()', 'INDEX public.once', 'POLICY public.names short'],
-      ...['TRIGGER public.names quiet', 'VIEW public.lower', 'audit as the owner of one object'],
-      ...['the owner as the owner of one object', 'the role report', 'the role the owner'],
+      'FUNCTION public.low(text)',
+      'FUNCTION public.quiet()',
+      'INDEX public.once',
+      'POLICY public.names short',
+      'TRIGGER public.names quiet',
+      'VIEW public.lower',
+      'audit as the owner of one object',
+      'the owner as the owner of one object',
+      'the role report',
+      'the role the owner',
     ]);
     expect(isMissingRequiredObject(leftOut)).toBe(true);
     await repair('regained', leftOut);
@@ -216,15 +225,20 @@ describeWithPostgres('a database that has everything', () => {
     expect(Number(bytes)).toBe(snapshot.bytes);
     expect(roles?.split('\n')).toEqual(
       expect.arrayContaining([
-        ...['CREATE ROLE app LOGIN;', 'CREATE ROLE auditor LOGIN;', 'CREATE ROLE node LOGIN CREATEDB;'],
-        ...['GRANT node TO app;', 'ALTER ROLE app SET search_path TO ledger, "odd, name";'],
+        'CREATE ROLE app LOGIN;',
+        'CREATE ROLE auditor LOGIN;',
+        'CREATE ROLE node LOGIN CREATEDB;',
+        'GRANT node TO app;',
+        'ALTER ROLE app SET search_path TO ledger, "odd, name";',
       ]),
     );
     expect(undumped).toBe(`CREATE SUBSCRIPTION feed CONNECTION '…' PUBLICATION "All";`);
     expect(extensions).toMatch(/^pg_stat_statements [\d.]+\npgcrypto [\d.]+\nplpgsql [\d.]+$/);
     expect(settings?.split('\n')).toEqual(['app.secret', 'log_statement', 'search_path of node', 'work_mem']);
     expect(superuser?.split('\n').map((line) => line.split(' ').slice(0, 4).join(' '))).toEqual([
-      ...['CREATE EXTENSION pg_stat_statements;', 'CREATE PUBLICATION everything FOR', 'CREATE EVENT TRIGGER noticed'],
+      'CREATE EXTENSION pg_stat_statements;',
+      'CREATE PUBLICATION everything FOR',
+      'CREATE EVENT TRIGGER noticed',
     ]);
     expect(JSON.stringify(snapshot.notes)).not.toContain('hunter2');
   });

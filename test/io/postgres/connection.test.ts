@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  parseConnection,
   buildConnectionString,
   describeSource,
+  parseConnection,
   redactPassword,
   URL_PARAMETERS,
 } from '../../../src/io/postgres/connection.ts';
@@ -37,7 +37,8 @@ describe('a database’s address', () => {
   });
 
   test('names the database that the server has, which cuts longer names to 63 bytes', () => {
-    const databaseOf = (name: string) => parseConnection({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
+    const databaseOf = (name: string) =>
+      parseConnection({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
     expect(databaseOf('x'.repeat(70))).toBe('x'.repeat(63));
     expect(databaseOf(`${'x'.repeat(62)}é`)).toBe('x'.repeat(62));
   });

@@ -99,12 +99,10 @@ describe('the rows of tables in a dump', () => {
     const server = `--\n\\connect a\n${PLAIN}\\connect b\n${PLAIN}`;
     const found = await rowsOf(await file('all.sql', server));
     expect(found.map(({ database, row }) => [database, row['id']])).toEqual([
-      ...[
-        ['a', '1'],
-        ['a', '2'],
-        ['b', '1'],
-        ['b', '2'],
-      ],
+      ['a', '1'],
+      ['a', '2'],
+      ['b', '1'],
+      ['b', '2'],
     ]);
   });
 

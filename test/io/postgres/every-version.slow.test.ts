@@ -108,7 +108,8 @@ describeWithEveryPostgres('a database', () => {
   );
 
   test('of PostgreSQL 14 still lets everybody create tables in `public` on a newer server', async () => {
-    const [origin, target] = [servers.get(14)?.own, servers.get(15)?.own];
+    const origin = servers.get(14)?.own;
+    const target = servers.get(15)?.own;
     if (origin === undefined || target === undefined) throw new Error('a server is missing');
     await answers(origin.url('postgres'), 'CREATE DATABASE closed');
     await answers(origin.url('closed'), 'REVOKE CREATE ON SCHEMA public FROM PUBLIC');
@@ -155,7 +156,8 @@ async function restored(source: PostgresSource, database: string, dump: readonly
 async function dumped(source: PostgresSource, tools: number): Promise<Buffer[]> {
   const dump: Buffer[] = [];
   const { versions } = await dumpDatabase(source, {
-    ...{ environment: process.env, clock: { now: () => new Date() } },
+    environment: process.env,
+    clock: { now: () => new Date() },
     readPositions: async () => ({ status: 'unknown', reason: 'not asked' }),
     store: async (bytes) => {
       for await (const piece of bytes) dump.push(Buffer.from(piece));

@@ -15,7 +15,8 @@ describeWithPostgres('a dump of the schema public alone', () => {
       await asked(server.url('postgres'), 'CREATE TABLE box AS SELECT 7 AS value');
       await asked(server.url('postgres'), 'CREATE DATABASE restored');
       const dump = execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '--schema=public', server.url('postgres')]);
-      const [source, options] = [{ url: server.url('postgres') }, { environment: process.env }];
+      const source = { url: server.url('postgres') };
+      const options = { environment: process.env };
       expect(await restoreDump(source, 'restored', CUSTOM_DUMP, cut(dump, 1000), options)).toEqual([]);
       expect(await asked(server.url('restored'), 'SELECT value::text FROM box')).toBe('7');
     } finally {

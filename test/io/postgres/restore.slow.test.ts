@@ -280,7 +280,11 @@ describeWithPostgres('a database restored from its dump', () => {
 
     test('can be locked by one of us only', async () => {
       const other = await openDatabaseServer(source(), options);
-      expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([true, false, true]);
+      expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([
+        true,
+        false,
+        true,
+      ]);
       await other.close();
     });
   });

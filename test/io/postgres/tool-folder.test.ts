@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { selectDumpTools } from '../../../src/io/postgres/dumps/tool.ts';
 import { selectRestoreTools } from '../../../src/io/postgres/start-restore.ts';
-import { type ToolFolder, requireToolFolder, listToolFolders } from '../../../src/io/postgres/tool-folder.ts';
+import { listToolFolders, requireToolFolder, type ToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 
 const named = (major: number, given = false): ToolFolder => ({
-  ...{ folder: `/tools/${major}`, version: `${major}.3`, major, given },
+  folder: `/tools/${major}`,
+  version: `${major}.3`,
+  major,
+  given,
 });
 
 describe('the tools for a dump', () => {
@@ -111,7 +114,10 @@ describe('folders of PostgreSQL’s programs', () => {
   });
 
   test('that are given are not passed over for others', async () => {
-    expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({ major: 14, given: true });
+    expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({
+      major: 14,
+      given: true,
+    });
     await expect(requireToolFolder(['psql'], join(root, 'broken'), environment())).rejects.toMatchObject({
       name: 'NoPostgresTools',
     });

@@ -52,7 +52,10 @@ describe('the copies of a set’s snapshots', () => {
       expect(copy?.shape.KmsKeyId).toBe(world.key);
       expect(tagsOf(copy)).toMatchObject({ ...reference.tags, 'ledgerhold:set': 'toy-1/1', ...order.tags });
       expect((await told(world.second, 'one'))[reference.component]).toMatchObject({
-        ...{ reference: artifact.sha256, id: order.id, copyOf: reference.arn, kind: reference.kind },
+        reference: artifact.sha256,
+        id: order.id,
+        copyOf: reference.arn,
+        kind: reference.kind,
         arn: expect.stringMatching(`^arn:aws:rds:eu-west-1:${SECOND}:(cluster-)?snapshot:second-toy-net-[0-9a-f]{14}$`),
       });
     }
@@ -83,7 +86,8 @@ describe('the copies of a set’s snapshots', () => {
     const { done, snapshots, lookUntil } = await taken(60_000);
     expect({ done, lookUntil }).toEqual({ done: true, lookUntil: '2026-11-01T00:20:00.000Z' });
     expect(snapshots.map(({ node, seq, component }) => `${node}/${seq} ${component}`)).toEqual([
-      ...['toy-1/1 app', 'toy-1/1 ledger'],
+      'toy-1/1 app',
+      'toy-1/1 ledger',
     ]);
   });
 
@@ -206,7 +210,9 @@ describe('what will not heal', () => {
   /** Fails by this, and has ended the other snapshot’s copy all the same; nothing stays shared. */
   async function fails(message: RegExp, remedy = /./) {
     await expect(untilDone()).rejects.toMatchObject({
-      ...{ name: 'SnapshotNotCopied', message: expect.stringMatching(message), remedy: expect.stringMatching(remedy) },
+      name: 'SnapshotNotCopied',
+      message: expect.stringMatching(message),
+      remedy: expect.stringMatching(remedy),
     });
     expect((await told(world.second, 'one'))['ledger']).toBeDefined();
     expect((await told(world.second, 'one'))['app']).toBeUndefined();

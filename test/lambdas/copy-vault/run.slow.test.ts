@@ -33,11 +33,11 @@ afterEach(async () => {
 /** Both vaults over HTTP, in one fake; artifacts are large, so that both ways are gone. */
 function world() {
   const at = { client, bucket: 'bucket', account: OWNER };
-  const [from, to] = [
-    { ...at, prefix: 'first' },
-    { ...at, prefix: 'second', partSize: () => 16 },
-  ];
-  const [vault, second, large] = [createS3Vault(from), createS3Vault({ ...at, prefix: 'second' }), createS3LargeCopy(from, to, 64)];
+  const from = { ...at, prefix: 'first' };
+  const to = { ...at, prefix: 'second', partSize: () => 16 };
+  const vault = createS3Vault(from);
+  const second = createS3Vault({ ...at, prefix: 'second' });
+  const large = createS3LargeCopy(from, to, 64);
   const notes: [string, LogFields][] = [];
   const journal = { note: (what: string, about: LogFields) => void notes.push([what, about]), failure: () => {} };
   const clock = { ticks: 0, now: () => new Date(day(9).getTime() + clock.ticks++ * 1000) };

@@ -3,9 +3,9 @@ import { run as startDeliveries } from '../../../lambdas/start-deliveries/run.ts
 import { parseExecutionMember } from '../../../src/core/deployed-names.ts';
 import { ExecutionNameTaken } from '../../../src/core/executions.ts';
 import { isOnAws } from '../../../src/core/members/destination.ts';
-import { validateAwsDestination, createRefusingDestination } from '../../../src/core/members/destinations-on-aws.ts';
+import { createRefusingDestination, validateAwsDestination } from '../../../src/core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../../src/core/members/members.ts';
-import { MEMBERS_PER_PAGE, MAX_MEMBER_PAGES, paginateMembers } from '../../../src/core/members/pages.ts';
+import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../src/core/members/pages.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deployedDelivery } from '../../support/members/delivery-turns.ts';
@@ -101,8 +101,10 @@ describe('a look at the members of a deployed network', () => {
     await look();
     const named = Object.fromEntries(Object.entries(gauges).filter(([name]) => name.startsWith('MemberL')));
     expect(named).toEqual({
-      ...{ 'MemberLag part': 7200, 'MemberLagBlocks part': 2 },
-      ...{ 'MemberLag new': 7200, 'MemberLagBlocks new': 4 },
+      'MemberLag part': 7200,
+      'MemberLagBlocks part': 2,
+      'MemberLag new': 7200,
+      'MemberLagBlocks new': 4,
     });
     expect(gauges).toMatchObject({ 'MemberFiles part': 2, 'MemberProgress part': 50, 'MemberProgress new': 0 });
     expect(gauges['MemberBytes part']).toBeGreaterThan(4);
@@ -118,7 +120,8 @@ describe('a look at the members of a deployed network', () => {
     }
     await history.seal(bytes('new'));
     const keys: string[] = [];
-    let [now, most] = [0, 0];
+    let now = 0;
+    let most = 0;
     const get = vault.get.bind(vault);
     vault.get = async (...asked) => {
       keys.push(asked[0]);
@@ -180,7 +183,10 @@ describe('a look at the members of a deployed network', () => {
     expect(started).toEqual(['bank-a_20261129T1234_3', 'bank-b_20261129T1234']);
     const arn = (name: string) => `arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-acme_Delivery:${name}`;
     expect([...ended, ...started].map((name) => parseExecutionMember(arn(name)))).toEqual([
-      ...['bank-a', 'bank-a', 'bank-a', 'bank-b'],
+      'bank-a',
+      'bank-a',
+      'bank-a',
+      'bank-b',
     ]);
   });
 });

@@ -76,7 +76,9 @@ describe('a turn that a member does not answer', () => {
     storeOf('bank-a').check = doesNotAnswer;
     expect(await turn('bank-a')).toMatchObject({ outcome: 'failed', more: false });
     expect((await readMember(vault, 'bank-a'))?.value).toMatchObject({
-      ...{ state: 'suspended', fault: { name: 'X' }, checkAsked: expect.any(String) },
+      state: 'suspended',
+      fault: { name: 'X' },
+      checkAsked: expect.any(String),
     });
   });
 
@@ -120,7 +122,8 @@ describe('a turn goes on with what came while it was at work', () => {
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     const target = (environmentBackupTarget: boolean) => act('bank-a', { what: 'set', environmentBackupTarget });
-    const [store, putOnce] = [storeOf('bank-a'), vault.putOnce.bind(vault)];
+    const store = storeOf('bank-a');
+    const putOnce = vault.putOnce.bind(vault);
     const put = store.put.bind(store);
     store.put = async (...asked) => {
       await target(false);

@@ -26,8 +26,11 @@ describe('a drill on AWS', () => {
     const restores = world.here.log.filter(({ action }) => action.startsWith('Restore'));
     expect(restores.map(({ params }) => params)).toEqual([
       expect.objectContaining({
-        ...{ DBSubnetGroupName: PLACE.subnetGroup, VpcSecurityGroupIds: [PLACE.securityGroup] },
-        ...{ DeletionProtection: 'false', MultiAZ: 'false', PubliclyAccessible: 'false' },
+        DBSubnetGroupName: PLACE.subnetGroup,
+        VpcSecurityGroupIds: [PLACE.securityGroup],
+        DeletionProtection: 'false',
+        MultiAZ: 'false',
+        PubliclyAccessible: 'false',
       }),
       expect.objectContaining({ DBSubnetGroupName: PLACE.subnetGroup, VpcSecurityGroupIds: [PLACE.securityGroup] }),
     ]);

@@ -113,7 +113,10 @@ describe('a drill on AWS that may decrypt', () => {
     await world.drill();
     const record = await world.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
-    expect(findDecidingStep(record?.steps ?? [])).toMatchObject({ name: 'open identities', text: 'not opened: no right' });
+    expect(findDecidingStep(record?.steps ?? [])).toMatchObject({
+      name: 'open identities',
+      text: 'not opened: no right',
+    });
   });
 
   test('ends a file that takes longer than a Lambda may run, and names it', async () => {

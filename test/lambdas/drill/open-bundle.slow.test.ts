@@ -73,9 +73,16 @@ describeRecorded('the bundle that opens the files of a set', () => {
         const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], {
           cwd: folder,
           env: {
-            ...{ AWS_REGION: 'eu-central-1', AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
-            ...{ AWS_ENDPOINT_URL: kms.origin, AWS_ENDPOINT_URL_S3: s3.endpoint, AWS_EC2_METADATA_DISABLED: 'true' },
-            ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'acme', VAULT_ACCOUNT: ACCOUNT, ENVELOPE_KEY: 'envelope' },
+            AWS_REGION: 'eu-central-1',
+            AWS_ACCESS_KEY_ID: 'key',
+            AWS_SECRET_ACCESS_KEY: 'secret',
+            AWS_ENDPOINT_URL: kms.origin,
+            AWS_ENDPOINT_URL_S3: s3.endpoint,
+            AWS_EC2_METADATA_DISABLED: 'true',
+            VAULT_BUCKET: 'bucket',
+            VAULT_PREFIX: 'acme',
+            VAULT_ACCOUNT: ACCOUNT,
+            ENVELOPE_KEY: 'envelope',
           },
         });
         return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');

@@ -27,10 +27,13 @@ describe('the history of a chain, to the operator', () => {
     expect(json).toMatchObject({ manifests: [{ seq: 2 }], next: null });
     expect((await world.call(OPERATOR, 'GET', '/nodes/another/history')).json.manifests).toHaveLength(1);
     expect((await apiWorld().call(OPERATOR, 'GET', listing)).json).toEqual({
-      ...{ node: 'consortium', manifests: [], next: null },
+      node: 'consortium',
+      manifests: [],
+      next: null,
     });
     expect(await world.call(OPERATOR, 'GET', '/nodes/third/history')).toMatchObject({
-      ...{ status: 404, json: { error: { name: 'NoSuchNode' } } },
+      status: 404,
+      json: { error: { name: 'NoSuchNode' } },
     });
   });
 
@@ -41,7 +44,10 @@ describe('the history of a chain, to the operator', () => {
     expect(await world.call(OPERATOR, 'GET', download(1, key))).toEqual({
       status: 200,
       json: {
-        ...{ key, size, sha256: digest, url: `https://vault.invalid/${key}?for=900` },
+        key,
+        size,
+        sha256: digest,
+        url: `https://vault.invalid/${key}?for=900`,
         expiresAt: '2026-11-01T00:15:00.000Z',
       },
     });
@@ -122,7 +128,8 @@ describe('the history of a chain, to the operator', () => {
       for (const who of [BANK_A, STRANGER, undefined]) {
         const { status, json } = await world.call(who, 'GET', url);
         expect({ status, name: json.error.name }).toEqual({
-          ...{ status: 403, name: who === undefined ? 'CallerUnknown' : 'OperatorOnly' },
+          status: 403,
+          name: who === undefined ? 'CallerUnknown' : 'OperatorOnly',
         });
       }
     },

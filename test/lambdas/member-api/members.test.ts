@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { updateMember, readMemberVersions } from '../../../src/vault/members/members.ts';
+import { readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
 import { apiWorld, BANK_A, BANK_B, OPERATOR, registryOf, SOUND, STRANGER } from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
@@ -14,7 +14,9 @@ describe('a member that registers itself', () => {
       status: 200,
       json: {
         destination: { kind: 'bucket', account: '222222222222', ...BUCKET },
-        ...{ state: 'invited', environmentBackupTarget: false, checkWanted: true },
+        state: 'invited',
+        environmentBackupTarget: false,
+        checkWanted: true,
         by: 'arn:aws:sts::222222222222:assumed-role/ledger-ops/ann',
       },
     });
@@ -112,7 +114,8 @@ describe('a member that changes its entry', () => {
     expect(await patched({ environmentBackupTarget: true })).toMatchObject({ state: 'active', chains: null });
     expect(await patched({ environmentBackupTarget: false })).toMatchObject({ state: 'checked', targetSince: null });
     expect(await patched({ environmentBackupTarget: true, chains: ['consortium'] })).toMatchObject({
-      ...{ state: 'active', chains: ['consortium'] },
+      state: 'active',
+      chains: ['consortium'],
     });
     expect((await world.call(BANK_A, 'PATCH', one, { chains: ['another'] })).json.error.name).toBe('NoSuchChain');
     expect(await patched({ chains: null })).toMatchObject({ state: 'active', chains: null });
@@ -206,7 +209,8 @@ describe('a member that changes its entry', () => {
     const patched = await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     expect(patched).toMatchObject({ status: 409, json: { error: { name: 'MemberActRefused' } } });
     expect(await world.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject({
-      ...{ status: 409, json: { error: { name: 'SuspendedByOperator' } } },
+      status: 409,
+      json: { error: { name: 'SuspendedByOperator' } },
     });
   });
 });

@@ -15,7 +15,13 @@ describe('the backup of a chain', () => {
     const world = apiWorld();
     const initial = (await world.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({
-      ...{ node: 'consortium', enabled: false, timesADay: 4, version: 0, at: null, by: null, inProgress: null },
+      node: 'consortium',
+      enabled: false,
+      timesADay: 4,
+      version: 0,
+      at: null,
+      by: null,
+      inProgress: null,
     });
     const patched = await world.call(OPERATOR, 'PATCH', URL, { enabled: true });
     expect(patched).toMatchObject({ status: 200, json: { enabled: true, timesADay: 4, version: 1 } });

@@ -3,8 +3,8 @@ import { describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
-import { updateMember, readMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, type Read, loadReadBacks } from '../../../src/vault/members/read-backs.ts';
+import { readMember, updateMember } from '../../../src/vault/members/members.ts';
+import { appendReadBack, loadReadBacks, type Read } from '../../../src/vault/members/read-backs.ts';
 import { apiWorld, BANK_A, BANK_B } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
@@ -23,8 +23,12 @@ describe('the receipts of a member', () => {
     for (let n = 1; n <= 51; n++) {
       const delivered = [
         {
-          ...{ key: `chain/consortium/${n}.rlp`, size: n, sha256: 'a'.repeat(64) as never, kind: 'file' as const },
-          ...{ at: Instant.parse('2026-11-01T00:00:00.000Z'), outcome: 'written' as const },
+          key: `chain/consortium/${n}.rlp`,
+          size: n,
+          sha256: 'a'.repeat(64) as never,
+          kind: 'file' as const,
+          at: Instant.parse('2026-11-01T00:00:00.000Z'),
+          outcome: 'written' as const,
         },
       ];
       state = await appendReceipt(ports, member.value, state, { url: 's3://x', delivered, cursors: {} });
@@ -44,8 +48,16 @@ describe('the receipts of a member', () => {
 
 /** One turn of reading that found other bytes behind `after`. */
 const TAMPERED: Read = {
-  ...{ destination: 's3://x', at: Instant.parse('2026-11-01T00:00:00.000Z'), day: 20_758, receipts: 0 },
-  ...{ whole: false, after: 'chain/consortium/a.rlp', objects: 2, bytes: 30, unread: 1, newlyProven: 0 },
+  destination: 's3://x',
+  at: Instant.parse('2026-11-01T00:00:00.000Z'),
+  day: 20_758,
+  receipts: 0,
+  whole: false,
+  after: 'chain/consortium/a.rlp',
+  objects: 2,
+  bytes: 30,
+  unread: 1,
+  newlyProven: 0,
   fault: { name: 'TAMPERED', key: 'chain/consortium/b.rlp' },
 };
 
@@ -139,7 +151,10 @@ describe('the history', () => {
     const first = (await world.call(BANK_A, 'GET', '/members/bank-a/history')).json;
     expect(first).toMatchObject({ node: 'consortium', manifests: { length: 50 }, next: 50 });
     expect(first.manifests[1].files[0]).toMatchObject({
-      ...{ key: 'chain/consortium/slot-2-block-2-2.rlp', size: 6, firstBlock: 2, lastBlock: 2 },
+      key: 'chain/consortium/slot-2-block-2-2.rlp',
+      size: 6,
+      firstBlock: 2,
+      lastBlock: 2,
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
     });
     const rest = (await world.call(BANK_A, 'GET', '/members/bank-a/history?node=consortium&after=50')).json;

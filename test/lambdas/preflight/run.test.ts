@@ -27,7 +27,8 @@ async function account(used = 0, quota = 100) {
       { run: toyRun('slot') },
       {
         getSources: () => sources,
-        inspectSource: (kind, id) => requireUsableSource(kind, id, { rds: client, ...(isDefaultKey && { isDefaultKey }) }),
+        inspectSource: (kind, id) =>
+          requireUsableSource(kind, id, { rds: client, ...(isDefaultKey && { isDefaultKey }) }),
         fetchQuotas: () => fetchSnapshotQuotas(client),
       },
     );
@@ -128,8 +129,10 @@ describe('a database that cannot be captured', () => {
 test('what a run takes is read from the captures, by node', () => {
   const elsewhere = { elsewhere: { kind: 'postgres', at: 'somewhere' } };
   const node = {
-    ...{ app: { rds: { instance: 'a' } }, wallet: { rds: { instance: 'b' } } },
-    ...{ participant: { rds: { cluster: 'c' } }, identities: elsewhere },
+    app: { rds: { instance: 'a' } },
+    wallet: { rds: { instance: 'b' } },
+    participant: { rds: { cluster: 'c' } },
+    identities: elsewhere,
   };
   expect(getSnapshotSourcesByNode({ 'validator-1': node, 'validator-2': { app: elsewhere } })).toEqual({
     'validator-1': [{ instance: 'a' }, { instance: 'b' }, { cluster: 'c' }],

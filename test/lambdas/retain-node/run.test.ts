@@ -17,12 +17,18 @@ async function world(...days: number[]) {
   for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
   const left: ManagedSnapshot[] = [];
   const ports = {
-    ...{ vault, janitor: vault, signer: keys.signer, clock: { now: () => day(28) } },
+    vault,
+    janitor: vault,
+    signer: keys.signer,
+    clock: { now: () => day(28) },
     snapshots: { list: async () => left, remove: async () => 'removed' as const },
     protocolNamed: () => toyProtocol,
   };
   const retain = async (keepLast: number, daily?: number) =>
-    parseStepOutput(retainNode, await run({ node }, { ...ports, policy: { keep: { keepLast, daily }, timeZone: 'UTC' } }));
+    parseStepOutput(
+      retainNode,
+      await run({ node }, { ...ports, policy: { keep: { keepLast, daily }, timeZone: 'UTC' } }),
+    );
   return { vault, left, retain, ports };
 }
 
@@ -54,7 +60,8 @@ test('the step leaves no gap between kept sets that is longer than what the ledg
 });
 
 test('sets of an earlier signing key expire if the policy names that key, and are kept otherwise', async () => {
-  const [before, now] = [newKeys(), newKeys()];
+  const before = newKeys();
+  const now = newKeys();
   const { vault, ports } = await world();
   for (const n of [1, 2, 3]) {
     const keysThen = n === 3 ? now : before;

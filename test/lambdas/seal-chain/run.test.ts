@@ -15,7 +15,8 @@ async function silentServer() {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
-    ...{ asked, endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },
+    asked,
+    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     [Symbol.asyncDispose]: async () => {
       server.closeAllConnections();
       server.close();

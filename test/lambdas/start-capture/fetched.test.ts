@@ -12,8 +12,10 @@ import { failureOf } from '../../support/said.ts';
 
 const password = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const source = {
-  ...{ protocol: 'multichain', at: 'https://node.example.com' },
-  ...{ settings: { blockchain: 'chain-1', user: 'backup' }, secrets: { password } },
+  protocol: 'multichain',
+  at: 'https://node.example.com',
+  settings: { blockchain: 'chain-1', user: 'backup' },
+  secrets: { password },
 };
 
 /** Captures a component of a node that never answers. */
@@ -25,9 +27,14 @@ function take(component: string) {
       signal?.addEventListener('abort', () => reject(signal.reason));
     });
   const reach = {
-    ...{ vault: new MemoryVault(), encryption: noEncryption },
-    ...{ clock: { now: () => new Date() }, secrets: secrets.client, rds: createRdsClient('eu-central-1') },
-    ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined, http: () => silent },
+    vault: new MemoryVault(),
+    encryption: noEncryption,
+    clock: { now: () => new Date() },
+    secrets: secrets.client,
+    rds: createRdsClient('eu-central-1'),
+    ecs: new ECSClient({ region: 'eu-central-1' }),
+    place: undefined,
+    http: () => silent,
   };
   const store = () => Promise.reject(new Error('nothing is there to be stored'));
   return failureOf(captureFetchedComponent(source, reach, store, { node: 'master', component } as CaptureOrder));

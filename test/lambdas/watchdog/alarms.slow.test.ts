@@ -221,14 +221,14 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
   ],
   [
     'the key that signs is on its way to deletion, so that nothing can be proved',
-    [...['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT'], ...RPO],
+    ['KEY_ENDANGERED', 'WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT', ...RPO],
     () => {
       world.account.keys.set(KEYS[0] ?? '', { state: 'PendingDeletion' });
     },
   ],
   [
     'the vault refuses to be read',
-    [...['WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT'], ...RPO],
+    ['WATCHDOG_SILENT', 'toy-1_IDENTITY_UNREADABLE', 'toy-1_SCHEDULE_SILENT', ...RPO],
     () => {
       for (const operation of ['ListObjectsV2', 'GetObject'] as const) {
         world.s3.plan(operation, { status: 403, code: 'AccessDenied' }, 1000);

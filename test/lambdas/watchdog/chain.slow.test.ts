@@ -2,7 +2,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
-import { createBackupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
+import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { NetworkName } from '../../../src/core/names.ts';
@@ -14,7 +14,11 @@ import { branch, grown } from '../../support/chain/toy-network.ts';
 import '../../support/no-pauses.ts';
 
 const watched = WatchedNode.parse({
-  ...{ node: CHAIN_NODE, everySeconds: 21_600, timeZone: 'UTC', components: ['chain'], credentials: [] },
+  node: CHAIN_NODE,
+  everySeconds: 21_600,
+  timeZone: 'UTC',
+  components: ['chain'],
+  credentials: [],
   chain: { enabled: true, timesADay: 4 },
 });
 const PREFIX = `ledgerhold-toy-net_${CHAIN_NODE}_`;

@@ -74,7 +74,9 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
     const journal = { note: (what: string) => void notes.push(what), failure: () => {} };
     const natureInRds = createTopologyReader(rds.client({ maxAttempts: 1 }));
     for (const node of watchedIn(resources)) {
-      await measureReplication('acme', node, { gauges, journal, protocolNamed: getProtocol, natureInRds }).catch(() => {});
+      await measureReplication('acme', node, { gauges, journal, protocolNamed: getProtocol, natureInRds }).catch(
+        () => {},
+      );
     }
     expect(notes).toHaveLength(points.reduce((sum, { value }) => sum + value, 0));
     const alarms = alarmsIn(resources);
@@ -87,7 +89,8 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
     rds.addInstance('participant-db', participant);
     return rds;
   };
-  const [SYNC, BANK] = ['ledgerhold-acme_sync_REPLICATION_UNSAFE', 'ledgerhold-acme_bank_REPLICATION_UNSAFE'];
+  const SYNC = 'ledgerhold-acme_sync_REPLICATION_UNSAFE';
+  const BANK = 'ledgerhold-acme_bank_REPLICATION_UNSAFE';
   const replica = { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['standby'] };
 
   test('is raised for a node whose database lost its standby, or has another kind of it', async () => {

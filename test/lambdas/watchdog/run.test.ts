@@ -62,7 +62,12 @@ function recorded() {
 function world(vault: WatchedVault) {
   const { values, log, gauges, journal } = recorded();
   const ports: WatchdogPorts = {
-    ...{ vault, gauges, journal, keys: [], vaultKeys: [], heads: new Map() },
+    vault,
+    gauges,
+    journal,
+    keys: [],
+    vaultKeys: [],
+    heads: new Map(),
     clock: { now: () => new Date('2026-11-01T08:10:00Z') },
     protocolNamed: () => toyProtocol,
     publicKeyPem: async () => keys.publicKey,
@@ -91,9 +96,17 @@ describe('a turn of the watchdog', () => {
     const { values, turn } = world(vault);
     expect(await turn(['toy-1'])).toEqual({ watched: 1, unreadable: 0 });
     expect(Object.fromEntries(values)).toEqual({
-      ...{ 'RpoAge toy-1 app': 540, 'RpoAge toy-1 ledger': 540, 'ScheduleSilence toy-1': 0, 'RunningFor toy-1': 0 },
-      ...{ 'OrderViolations toy-1': 0, 'Unproven toy-1': 0, 'Damages toy-1': 0 },
-      ...{ KeysEndangered: 0, SnapshotQuotaUsed: 12, NodesWatched: 1, NodesUnreadable: 0 },
+      'RpoAge toy-1 app': 540,
+      'RpoAge toy-1 ledger': 540,
+      'ScheduleSilence toy-1': 0,
+      'RunningFor toy-1': 0,
+      'OrderViolations toy-1': 0,
+      'Unproven toy-1': 0,
+      'Damages toy-1': 0,
+      KeysEndangered: 0,
+      SnapshotQuotaUsed: 12,
+      NodesWatched: 1,
+      NodesUnreadable: 0,
     });
   });
 
@@ -195,7 +208,9 @@ describe('a turn of the watchdog', () => {
     const ids = toyRun(SLOT).components.map(({ component }) =>
       buildSnapshotId({ ...toyRun(SLOT), component, fence: 1 as never }, sha256),
     );
-    await turn(['toy-1'], { fetchSnapshotInventory: async () => ({ available: new Set(ids), keys: new Set<string>() }) });
+    await turn(['toy-1'], {
+      fetchSnapshotInventory: async () => ({ available: new Set(ids), keys: new Set<string>() }),
+    });
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 
@@ -226,9 +241,16 @@ describe('a turn of the watchdog', () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const drill = {
-      ...{ format: 'ledgerhold/drill/1', network, node: NodeName.parse('toy-1'), set: 'toy-1/1' },
-      ...{ manifest: Sha256.parse('a'.repeat(64)), steps: [], rtoMilliseconds: 1, outcome: 'failed' },
-      ...{ startedAt: '2026-11-01T07:00:00.000Z', endedAt: '2026-11-01T07:10:00.000Z' },
+      format: 'ledgerhold/drill/1',
+      network,
+      node: NodeName.parse('toy-1'),
+      set: 'toy-1/1',
+      manifest: Sha256.parse('a'.repeat(64)),
+      steps: [],
+      rtoMilliseconds: 1,
+      outcome: 'failed',
+      startedAt: '2026-11-01T07:00:00.000Z',
+      endedAt: '2026-11-01T07:10:00.000Z',
     } as unknown as Parameters<typeof recordDrill>[2];
     await recordDrill(vault, keys.signer, drill);
     const { values, turn } = world(vault);

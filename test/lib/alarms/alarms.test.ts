@@ -1,7 +1,13 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Match, type Template } from 'aws-cdk-lib/assertions';
 import { MAX_ALARMS_PER_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts';
-import { countNodeAlarms, awsAlarms, isDrillAlarm, getAwsRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
+import {
+  awsAlarms,
+  countNodeAlarms,
+  getAwsRule,
+  getRunbookPath,
+  isDrillAlarm,
+} from '../../../src/core/alarms/alarms.ts';
 import { type AlarmProperties, alarmIn, ELSEWHERE } from '../../support/alarms/state.ts';
 import { watchedStack } from '../../support/alarms/watched-stack.ts';
 
@@ -164,10 +170,19 @@ describe('the watchdog', () => {
       (Properties.PolicyDocument.Statement as { Action: string | string[] }[]).flatMap(({ Action }) => Action),
     );
     expect([...new Set(actions)].toSorted()).toEqual([
-      ...['kms:Decrypt', 'kms:DescribeKey', 'kms:GetPublicKey', 'logs:CreateLogStream', 'logs:PutLogEvents'],
-      ...['rds:DescribeAccountAttributes', 'rds:DescribeDBClusterSnapshots', 'rds:DescribeDBSnapshots'],
-      ...['s3:GetObject', 's3:ListBucket', 'secretsmanager:DescribeSecret'],
-      ...['xray:PutTelemetryRecords', 'xray:PutTraceSegments'],
+      'kms:Decrypt',
+      'kms:DescribeKey',
+      'kms:GetPublicKey',
+      'logs:CreateLogStream',
+      'logs:PutLogEvents',
+      'rds:DescribeAccountAttributes',
+      'rds:DescribeDBClusterSnapshots',
+      'rds:DescribeDBSnapshots',
+      's3:GetObject',
+      's3:ListBucket',
+      'secretsmanager:DescribeSecret',
+      'xray:PutTelemetryRecords',
+      'xray:PutTraceSegments',
     ]);
     expect(JSON.stringify(own)).not.toContain('/runs/*');
   });

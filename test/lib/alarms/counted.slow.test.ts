@@ -10,7 +10,7 @@ import { serve } from '../../../lambdas/serve.ts';
 import type { Journal } from '../../../src/core/ports.ts';
 import type { AnyStep, InputOf, OutputOf } from '../../../src/core/step.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep, type LocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { watchedStack } from '../../support/alarms/watched-stack.ts';
@@ -78,7 +78,11 @@ describe('RETENTION_FAILED', () => {
     const lambda = made.backup.retention?.steps.retainNode.lambda.functionName ?? '';
     const errors = counting('AWS/Lambda', 'Errors', 'FunctionName', lambda);
     const ports = {
-      ...{ vault, janitor, signer: keys.signer, clock, protocolNamed: () => toyProtocol },
+      vault,
+      janitor,
+      signer: keys.signer,
+      clock,
+      protocolNamed: () => toyProtocol,
       snapshots: { list: async () => [], remove: async () => 'removed' as const },
       policy: { keep: { keepLast: 2 }, timeZone: 'UTC' },
     };

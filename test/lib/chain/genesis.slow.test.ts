@@ -58,11 +58,17 @@ async function exportedBy(exportRange: string, chains: string, signers: readonly
   await using validator = await ethereumNode({ blocks, dialect: 'quorum' });
   const s3 = await startFaultyS3();
   const env = {
-    ...{ AWS_REGION: 'eu-central-1', AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
-    ...{ AWS_SESSION_TOKEN: 'token', AWS_ENDPOINT_URL_S3: s3.endpoint },
-    ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'acme', VAULT_ACCOUNT: '111111111111' },
+    AWS_REGION: 'eu-central-1',
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+    AWS_SESSION_TOKEN: 'token',
+    AWS_ENDPOINT_URL_S3: s3.endpoint,
+    VAULT_BUCKET: 'bucket',
+    VAULT_PREFIX: 'acme',
+    VAULT_ACCOUNT: '111111111111',
     VAULT_LOCK: '{"mode":"GOVERNANCE","recordDays":365,"artifactDays":14}',
-    ...{ TICK: '{"enabled":true,"timesADay":4,"timeZone":"UTC"}', BLOCKS_PER_FILE: '100' },
+    TICK: '{"enabled":true,"timesADay":4,"timeZone":"UTC"}',
+    BLOCKS_PER_FILE: '100',
     CHAINS: chains.replaceAll(MONITOR, monitor.url).replaceAll(VALIDATOR, validator.url),
   };
   const moduleOf = (step: string) => pathToFileURL(join(bundleStep(step), 'index.mjs')).href;

@@ -3,7 +3,7 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
-import { createBackupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
+import { ChainStack, createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { ChainBackup } from '../../../lib/chain/backup.ts';
 import { listChainNodes } from '../../../lib/chain/nodes.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
@@ -15,7 +15,11 @@ import { iamOf } from '../../support/iam.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf';
 const chain = (more: object = {}) => ({
-  ...{ name: 'consortium', protocol: 'ethereum', client: 'besu', enabled: true, timesADay: 4 },
+  name: 'consortium',
+  protocol: 'ethereum',
+  client: 'besu',
+  enabled: true,
+  timesADay: 4,
   monitor: { rpc: 'http://10.0.0.5:8545' },
   validators: [{ name: 'bank-a', rpc: { secretsManager: SECRET } }],
   ...more,
@@ -31,7 +35,10 @@ const PARTS = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', sig
 function appOf(node: object, more: object = {}) {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const aws = { account: '111111111111', region: 'eu-central-1' };
-  const stacks = createBackupStacks(app, Config.parse({ ...PARTS, timeZone: 'Europe/Zurich', nodes: [node], aws, ...more }));
+  const stacks = createBackupStacks(
+    app,
+    Config.parse({ ...PARTS, timeZone: 'Europe/Zurich', nodes: [node], aws, ...more }),
+  );
   const own = stacks.find((stack): stack is ChainStack => stack instanceof ChainStack);
   if (own === undefined) throw new Error('there is no stack of a chain');
   return { app, main: Template.fromStack(stacks[0]), own, template: Template.fromStack(own) };
@@ -73,7 +80,9 @@ describe('a chain on AWS', () => {
     (timesADay, enabled) => {
       const { template: changed } = appOf(chain({ timesADay, enabled }));
       changed.hasResourceProperties('AWS::Scheduler::Schedule', {
-        ...{ ScheduleExpression: 'cron(0 * * * ? *)', ScheduleExpressionTimezone: 'Europe/Zurich', State: 'ENABLED' },
+        ScheduleExpression: 'cron(0 * * * ? *)',
+        ScheduleExpressionTimezone: 'Europe/Zurich',
+        State: 'ENABLED',
         FlexibleTimeWindow: { Mode: 'OFF' },
         Target: Match.objectLike({ RetryPolicy: { MaximumEventAgeInSeconds: 3600, MaximumRetryAttempts: 185 } }),
       });

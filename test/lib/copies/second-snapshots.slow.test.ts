@@ -19,7 +19,8 @@ import {
 
 const { main, second } = deployed();
 if (second === undefined) throw new Error('the second vault has a stack');
-const [ours, theirs] = [Template.fromStack(main), Template.fromStack(second)];
+const ours = Template.fromStack(main);
+const theirs = Template.fromStack(second);
 
 describe('the role that has snapshots copied', () => {
   const own = statementsOf(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
@@ -47,16 +48,21 @@ describe('the role that has snapshots copied', () => {
 
   test('takes, deletes and copies none itself, and reads no artifact but references', () => {
     expect(actions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
-      ...['rds:ModifyDBClusterSnapshotAttribute', 'rds:ModifyDBSnapshotAttribute'],
+      'rds:ModifyDBClusterSnapshotAttribute',
+      'rds:ModifyDBSnapshotAttribute',
     ]);
     expect(of('sts:AssumeRole')).toMatchObject([{ Resource: KEEPER }]);
     const read = of('s3:GetObject').flatMap(({ Resource }) => Resource as string | string[]);
     expect(read.map((each) => each.replace(/^.*?\/(acme\/)?/, ''))).toEqual([
-      ...['sets/*/manifests/*', 'sets/*/tombstones/*', 'sets/*/runs/*.snapshot.json', 'leases/*/seen/*'],
+      'sets/*/manifests/*',
+      'sets/*/tombstones/*',
+      'sets/*/runs/*.snapshot.json',
+      'leases/*/seen/*',
       'sets/*/runs/*/copies/*',
     ]);
     expect(of('s3:PutObject').map(({ Resource }) => String(Resource).replace(/^.*?\/(acme\/)?/, ''))).toEqual([
-      ...['leases/*/seen/*', 'sets/*/runs/*/copies/*'],
+      'leases/*/seen/*',
+      'sets/*/runs/*/copies/*',
     ]);
   });
 });
@@ -76,8 +82,12 @@ describe('the role that copies snapshots in the second account', () => {
 
   test('copies under names of its own, and can neither delete, share, change nor restore', () => {
     expect(actions(own).filter((action) => action.startsWith('rds:'))).toEqual([
-      ...['rds:AddTagsToResource', 'rds:CopyDBClusterSnapshot', 'rds:CopyDBSnapshot', 'rds:DescribeAccountAttributes'],
-      ...['rds:DescribeDBClusterSnapshots', 'rds:DescribeDBSnapshots'],
+      'rds:AddTagsToResource',
+      'rds:CopyDBClusterSnapshot',
+      'rds:CopyDBSnapshot',
+      'rds:DescribeAccountAttributes',
+      'rds:DescribeDBClusterSnapshots',
+      'rds:DescribeDBSnapshots',
     ]);
     expect(of('rds:CopyDBSnapshot')[0]?.Resource).toEqual([
       'arn:aws:rds:eu-central-1:111111111111:snapshot:ledgerhold-4-acme-*',
@@ -98,7 +108,7 @@ describe('the role that copies snapshots in the second account', () => {
     expect(of('kms:CreateGrant')[0]?.Condition).toMatchObject({ Bool: { 'kms:GrantIsForAWSResource': 'true' } });
     expect(
       actions(own.filter(({ Resource }) => /111111111111:key/.test(String(Resource)) && !Array.isArray(Resource))),
-    ).toEqual([...['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']]);
+    ).toEqual(['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']);
   });
 
   test('is called for by the names that the first account has of it and of the key', () => {

@@ -2,10 +2,10 @@ import { describe, expect, test } from '@jest/globals';
 import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { UncopiedSnapshot, SnapshotNotCopied } from '../../../src/core/snapshots/copies.ts';
+import { SnapshotNotCopied, UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
 import { emitted } from '../../support/workflows.ts';
 

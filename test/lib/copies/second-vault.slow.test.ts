@@ -13,7 +13,8 @@ import { emitted } from '../../support/workflows.ts';
 
 const { main, second } = deployed();
 if (second === undefined) throw new Error('the second vault has a stack');
-const [ours, theirs] = [Template.fromStack(main), Template.fromStack(second)];
+const ours = Template.fromStack(main);
+const theirs = Template.fromStack(second);
 
 describe('the role that fills the second vault', () => {
   const own = statementsOf(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
@@ -25,17 +26,20 @@ describe('the role that fills the second vault', () => {
 
   test('may read the first vault, and add, read and list in the second; nothing else', () => {
     expect(actions(own)).toEqual([
-      ...['kms:Decrypt', 'kms:Decrypt', 'kms:GenerateDataKey', 'logs:CreateLogStream', 'logs:PutLogEvents'],
-      ...[
-        's3:AbortMultipartUpload',
-        's3:GetObject',
-        's3:GetObject',
-        's3:ListBucket',
-        's3:ListBucket',
-        's3:PutObject',
-        's3:PutObjectRetention',
-      ],
-      ...['xray:PutTelemetryRecords', 'xray:PutTraceSegments'],
+      'kms:Decrypt',
+      'kms:Decrypt',
+      'kms:GenerateDataKey',
+      'logs:CreateLogStream',
+      'logs:PutLogEvents',
+      's3:AbortMultipartUpload',
+      's3:GetObject',
+      's3:GetObject',
+      's3:ListBucket',
+      's3:ListBucket',
+      's3:PutObject',
+      's3:PutObjectRetention',
+      'xray:PutTelemetryRecords',
+      'xray:PutTraceSegments',
     ]);
     const writing = own.filter(({ Action }) => [Action].flat().includes('s3:PutObject'));
     expect(writing).toMatchObject([
@@ -74,7 +78,9 @@ describe('the stack of the second vault', () => {
 
   test('has the bucket of the config, with versions, locks, its own key and a log', () => {
     theirs.hasResourceProperties('AWS::S3::Bucket', {
-      ...{ BucketName: 'acme-second', ObjectLockEnabled: true, VersioningConfiguration: { Status: 'Enabled' } },
+      BucketName: 'acme-second',
+      ObjectLockEnabled: true,
+      VersioningConfiguration: { Status: 'Enabled' },
       BucketEncryption: {
         ServerSideEncryptionConfiguration: [{ ServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' } }],
       },
@@ -84,7 +90,11 @@ describe('the stack of the second vault', () => {
 
   test('lets one role of the first account add, read and list, another tell where copies lie, and nobody do anything else', () => {
     expect(actions(allowed.filter(({ Sid = '' }) => Sid.startsWith('Filler')))).toEqual([
-      ...['s3:AbortMultipartUpload', 's3:GetObject', 's3:ListBucket', 's3:PutObject', 's3:PutObjectRetention'],
+      's3:AbortMultipartUpload',
+      's3:GetObject',
+      's3:ListBucket',
+      's3:PutObject',
+      's3:PutObjectRetention',
     ]);
     for (const { Sid = '', Principal, Condition } of allowed) {
       expect(Principal).toEqual({ AWS: 'arn:aws:iam::111111111111:root' });
@@ -98,7 +108,8 @@ describe('the stack of the second vault', () => {
 
   test('refuses what would overwrite, whoever asks, and any deletion by the first account', () => {
     expect(about('OnlyWriteOnce')).toMatchObject({
-      ...{ Effect: 'Deny', Action: 's3:PutObject' },
+      Effect: 'Deny',
+      Action: 's3:PutObject',
       Condition: { Null: { 's3:if-none-match': 'true' }, Bool: { 's3:ObjectCreationOperation': 'true' } },
     });
     expect(about('RecordsStay')).toMatchObject({ Effect: 'Deny', Principal: { AWS: '*' } });
@@ -153,15 +164,22 @@ describe('IAM, with the policies of both accounts', () => {
     const result = await runSimulation(
       {
         request: {
-          ...{ principal, action, resource: { resource, accountId: '222222222222' } },
+          principal,
+          action,
+          resource: { resource, accountId: '222222222222' },
           contextVariables: {
-            ...{ 'aws:PrincipalArn': principal, 'aws:PrincipalAccount': '111111111111' },
-            ...{ 'aws:SecureTransport': 'true', 's3:TlsVersion': '1.3', 's3:ResourceAccount': '222222222222' },
+            'aws:PrincipalArn': principal,
+            'aws:PrincipalAccount': '111111111111',
+            'aws:SecureTransport': 'true',
+            's3:TlsVersion': '1.3',
+            's3:ResourceAccount': '222222222222',
             ...context,
           },
         },
         identityPolicies: [{ name: 'own', policy }],
-        ...{ serviceControlPolicies: [], resourceControlPolicies: [], resourcePolicy: policyOf(bucket) },
+        serviceControlPolicies: [],
+        resourceControlPolicies: [],
+        resourcePolicy: policyOf(bucket),
       },
       {},
     );

@@ -14,11 +14,14 @@ import { ACCOUNT, type Call, type Iam, iamOf, REGION } from '../../support/iam.t
 import { whole } from '../../support/sets/toy-sets.ts';
 
 const rds = (name: string, more: object = {}) => ({
-  ...{ name, protocol: 'canton', components: { participant: { rds: `${name}-p` }, mediator: { rds: `${name}-m` } } },
+  name,
+  protocol: 'canton',
+  components: { participant: { rds: `${name}-p` }, mediator: { rds: `${name}-m` } },
   ...more,
 });
 const dumped = {
-  ...{ name: 'dumped', protocol: 'canton' },
+  name: 'dumped',
+  protocol: 'canton',
   components: { participant: { postgres: { url: 'postgres://db.example.com/p' } } },
 };
 
@@ -149,7 +152,8 @@ describe('the roles of a drill', () => {
     iam = iamOf(appOf({ every: '30 days' }).app);
   });
   const arn = (kind: string, name: string) => `arn:aws:rds:${REGION}:${ACCOUNT}:${kind}:${name}`;
-  const [copy, production] = [arn('db', 'ledgerhold-drill-participant-0123456789ab'), arn('db', 'one-p')];
+  const copy = arn('db', 'ledgerhold-drill-participant-0123456789ab');
+  const production = arn('db', 'one-p');
   const tag = (network: string) => ({ 'aws:ResourceTag/ledgerhold:drill': network });
   const ask = (network: string) => ({ 'aws:RequestTag/ledgerhold:drill': network });
   const judge = (role: string, action: string, resource: string, context: Call['context'] = {}) =>

@@ -29,7 +29,10 @@ const member = (id: string, account: string, more: object = {}) => ({
   ...more,
 });
 const PARTS = {
-  ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
+  network: 'acme',
+  vault: { folder: 'v' },
+  encryption: 'none',
+  signing: { kms: 'k' },
   aws: { account: ACCOUNT, region: REGION },
   nodes: [{ ...chain, validators: [{ name: 'bank-a', rpc: 'https://rpc.example.com' }] }],
 };
@@ -70,7 +73,8 @@ describe('the API of members on AWS', () => {
     const [api] = Object.values(template.findResources('AWS::ApiGateway::RestApi'));
     const { Policy, SecurityPolicy, EndpointConfiguration } = api?.['Properties'] ?? {};
     expect({ SecurityPolicy, EndpointConfiguration }).toEqual({
-      ...{ SecurityPolicy: 'SecurityPolicy_TLS13_1_3_2025_09', EndpointConfiguration: { Types: ['REGIONAL'] } },
+      SecurityPolicy: 'SecurityPolicy_TLS13_1_3_2025_09',
+      EndpointConfiguration: { Types: ['REGIONAL'] },
     });
     expect(Policy.Statement).toHaveLength(1);
     expect(
@@ -80,7 +84,8 @@ describe('the API of members on AWS', () => {
 
   test('is throttled, traced, and logs who called what, and nothing of what was said', () => {
     template.hasResourceProperties('AWS::ApiGateway::Stage', {
-      ...{ StageName: 'v1', TracingEnabled: true },
+      StageName: 'v1',
+      TracingEnabled: true,
       AccessLogSetting: { DestinationArn: Match.anyValue(), Format: Match.stringLikeRegexp('identity.userArn') },
       MethodSettings: [
         Match.objectLike({
@@ -119,12 +124,15 @@ describe('the policy of the API', () => {
     const { resultType, ...rest } = await runSimulation(
       {
         request: {
-          ...{ principal: `arn:aws:iam::${account}:role/any`, action: 'execute-api:Invoke' },
+          principal: `arn:aws:iam::${account}:role/any`,
+          action: 'execute-api:Invoke',
           contextVariables: signed ? { 'aws:PrincipalAccount': account } : {},
           resource: { resource: `${gateway}/${call}`, accountId: ACCOUNT },
         },
         identityPolicies: [{ name: 'own', policy: { Version: '2012-10-17', Statement: own } }],
-        ...{ serviceControlPolicies: [], resourceControlPolicies: [], resourcePolicy },
+        serviceControlPolicies: [],
+        resourceControlPolicies: [],
+        resourcePolicy,
       },
       {},
     );

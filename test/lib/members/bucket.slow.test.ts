@@ -7,7 +7,7 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { Bucket } from 'aws-cdk-lib/aws-s3';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { MemberBucket, type MemberBucketProps } from '../../../lib/members/bucket.ts';
-import { MemberBucketSpec, buildMemberCloudFormation } from '../../../src/core/members/template.ts';
+import { buildMemberCloudFormation, MemberBucketSpec } from '../../../src/core/members/template.ts';
 import { BUCKET, KEY, OPERATOR } from '../../support/members/iam.ts';
 import { resourcesByType } from '../../support/members/templates.ts';
 
@@ -42,7 +42,8 @@ describe('a member’s bucket', () => {
   test('is kept, closed and versioned', () => {
     expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
       'AWS::S3::Bucket': {
-        ...{ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' },
+        DeletionPolicy: 'Retain',
+        UpdateReplacePolicy: 'Retain',
         Properties: {
           BucketNamePrefix: 'ledgerhold-acme-bank-c',
           VersioningConfiguration: { Status: 'Enabled' },

@@ -5,7 +5,7 @@ import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
 import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { paginateMembers } from '../../../src/core/members/pages.ts';
-import { defineLocalStep, type RuntimeEvent, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep, type RuntimeEvent } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */
@@ -17,7 +17,8 @@ const OF_ANOTHER = 2;
 
 /** The real definition, its largest state in bytes, and at most so many events as each state of a turn leaves behind. */
 async function simulated(props: Omit<Parameters<typeof createRuntime>[0], 'onEvent'>, input: object) {
-  let [tasks, largest] = [0, 0];
+  let tasks = 0;
+  let largest = 0;
   const size = (value: unknown) => {
     largest = Math.max(largest, Buffer.byteLength(JSON.stringify(value)));
   };

@@ -10,11 +10,18 @@ import { type AlarmProperties, type Datapoint, stateOf } from '../../support/ala
 import { ACCOUNT, type Iam, iamOf, REGION } from '../../support/iam.ts';
 
 const PARTS = {
-  ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
+  network: 'acme',
+  vault: { folder: 'v' },
+  encryption: 'none',
+  signing: { kms: 'k' },
   aws: { account: ACCOUNT, region: REGION },
   nodes: [
     {
-      ...{ name: 'consortium', protocol: 'ethereum', client: 'besu', enabled: true, timesADay: 4 },
+      name: 'consortium',
+      protocol: 'ethereum',
+      client: 'besu',
+      enabled: true,
+      timesADay: 4,
       monitor: { rpc: 'http://10.0.0.5:8545' },
       validators: [{ name: 'bank-a', rpc: 'http://10.0.0.6:8545' }],
     },
@@ -116,9 +123,12 @@ describe('who may what, of the deliveries', () => {
   const vault = (key: string) => `arn:aws:s3:::Storage-Vault/acme/${key}`;
   const share = (key: string, network = 'acme') => `arn:aws:s3:::bank-0-files/ledgerhold/${network}/bank-0/${key}`;
   const machine = (name: string) => `arn:aws:states:${REGION}:${ACCOUNT}:stateMachine:ledgerhold-acme_${name}`;
-  const [FILE, MANIFEST] = ['chain/consortium/x-block-0-9.rlp', 'chain/consortium/manifests/00000001.json'];
+  const FILE = 'chain/consortium/x-block-0-9.rlp';
+  const MANIFEST = 'chain/consortium/manifests/00000001.json';
   const OURS = 'arn:aws:s3:::our-files/ledgerhold/acme/bank-0/x';
-  const [ROLE, TURN, LIST] = ['Delivery/DeliveryRole', 'Delivery/DeliverMember', 'Delivery/ListMembers'];
+  const ROLE = 'Delivery/DeliveryRole';
+  const TURN = 'Delivery/DeliverMember';
+  const LIST = 'Delivery/ListMembers';
   const once = { 's3:if-none-match': '*', 's3:ObjectCreationOperation': 'true' };
   const at = (account: string) => ({ account });
   const member = at('333333333333');

@@ -6,7 +6,7 @@ import { buildMemberExecutionName } from '../../../src/core/deployed-names.ts';
 import { StepFunctionsUnavailable } from '../../../src/core/executions.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));
@@ -15,7 +15,8 @@ describe('a look at the members', () => {
   /** The real definition over looks that answer in turn. */
   function looking(looks: readonly { readonly pages: string[][]; readonly more: boolean }[], failures = 0) {
     const started: string[] = [];
-    let [look, failed] = [0, 0];
+    let look = 0;
+    let failed = 0;
     const listing = defineLocalStep(listMembers, async () => {
       const { pages, more } = looks[look++] ?? { pages: [], more: false };
       return { pages: pages.map((page) => ids(...page)), members: 3, more };
@@ -89,5 +90,7 @@ test('an execution is named once a minute, within what Step Functions takes, and
   const name = buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'));
   expect(name).toBe(`${longest}_20261129T1234`);
   // Of the newest version that a member can have.
-  expect(buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'), 99_999_999).length).toBeLessThanOrEqual(80);
+  expect(buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'), 99_999_999).length).toBeLessThanOrEqual(
+    80,
+  );
 });

@@ -18,7 +18,8 @@ import { apiEvent } from '../../support/members/api-event.ts';
 
 /** As many as the product is meant for, each with the longest id. */
 const MOST = 10_000;
-const [FIRST, LAST] = [0, MOST - 1];
+const FIRST = 0;
+const LAST = MOST - 1;
 const idOf = (n: number) => `${'m'.repeat(35)}-${String(n).padStart(4, '0')}`;
 const accountOf = (n: number) => String(200_000_000_000 + n);
 const membersUpTo = (count: number) =>
@@ -28,11 +29,17 @@ const membersUpTo = (count: number) =>
 
 const configOf = (members: number) =>
   Config.parse({
-    ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
+    network: 'acme',
+    vault: { folder: 'v' },
+    encryption: 'none',
+    signing: { kms: 'k' },
     aws: { account: ACCOUNT, region: REGION },
     nodes: [
       {
-        ...{ name: 'consortium', protocol: 'ethereum', client: 'besu', enabled: true },
+        name: 'consortium',
+        protocol: 'ethereum',
+        client: 'besu',
+        enabled: true,
         monitor: { rpc: 'http://10.0.0.5' },
         validators: [{ name: 'bank-a', rpc: 'http://10.0.0.6' }],
       },
@@ -99,8 +106,13 @@ describe('a Lambda that goes by the list', () => {
       const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], {
         cwd: folder,
         env: {
-          ...{ AWS_REGION: REGION, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
-          ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'acme', VAULT_ACCOUNT: ACCOUNT, DELIVERIES: '' },
+          AWS_REGION: REGION,
+          AWS_ACCESS_KEY_ID: 'key',
+          AWS_SECRET_ACCESS_KEY: 'secret',
+          VAULT_BUCKET: 'bucket',
+          VAULT_PREFIX: 'acme',
+          VAULT_ACCOUNT: ACCOUNT,
+          DELIVERIES: '',
           AWS_ENDPOINT_URL_S3: s3.endpoint,
         },
       });
@@ -121,7 +133,8 @@ test('another list is another asset, and the same list in another order the same
     const [lambda] = Object.values(Template.fromStack(stack).findResources('AWS::Lambda::Function'));
     return lambda?.['Properties'].Code.S3Key as string;
   };
-  const [a, b] = ['333333333333', '444444444444'];
+  const a = '333333333333';
+  const b = '444444444444';
   const first = codeOf({ members: { 'bank-a': a, 'bank-b': b } });
   expect(codeOf({ members: { 'bank-b': b, 'bank-a': a } })).toBe(first);
   expect(new Set([first, codeOf({ members: { 'bank-a': b, 'bank-b': a } }), codeOf(undefined)]).size).toBe(3);

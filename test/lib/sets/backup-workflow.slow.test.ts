@@ -18,14 +18,19 @@ import { StaleFence } from '../../../src/core/sets/slot.ts';
 import { CyclicOrder } from '../../../src/core/sets/waves.ts';
 import { RdsUnavailable, SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep, type LocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const components = ['identities', 'app', 'wallet', 'participant'];
 const input = Run.parse({
-  ...{ network: 'acme', node: 'validator-1', protocol: 'splice', slot: '2026-01-01T00:00:00Z', reason: 'manual' },
+  network: 'acme',
+  node: 'validator-1',
+  protocol: 'splice',
+  slot: '2026-01-01T00:00:00Z',
+  reason: 'manual',
   components: components.map((component) => ({ component, role: component })),
-  ...{ pollSeconds: 0, maxSpreadSeconds: 3600 },
+  pollSeconds: 0,
+  maxSpreadSeconds: 3600,
 });
 const ticket = (component: string) => {
   const { network, node, protocol, slot, pollSeconds } = input;
@@ -62,7 +67,9 @@ function backup(fault: (call: string, times: number) => void = () => {}, outcome
       called('claim', holder, { run: input, outcome, fence: 1, set: '' } as never),
     ),
     preflight: defineLocalStep(preflight, async () => called('room', '', { snapshots: 3 })),
-    planWaves: defineLocalStep(planWaves, async () => called('plan', '', { waves: WAVES.map((wave) => wave.map(ticket)) })),
+    planWaves: defineLocalStep(planWaves, async () =>
+      called('plan', '', { waves: WAVES.map((wave) => wave.map(ticket)) }),
+    ),
     startCapture: defineLocalStep(startCapture, async ({ ticket: { component } }) =>
       called('start', component, { handle: `h-${component}` }),
     ),
@@ -85,7 +92,8 @@ function backup(fault: (call: string, times: number) => void = () => {}, outcome
       return called('fail', '', { error: failure.Error, message: failure.Cause ?? '' });
     }),
   } satisfies Record<string, LocalStep>;
-  const run = () => createRuntime({ definition: emitted('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
+  const run = () =>
+    createRuntime({ definition: emitted('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
   return { calls, failures, run };
 }
 

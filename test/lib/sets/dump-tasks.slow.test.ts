@@ -96,7 +96,10 @@ describe('its tasks', () => {
 
   test('are as large as configured, and are told where the vault is and no secret', () => {
     template.hasResourceProperties('AWS::ECS::TaskDefinition', {
-      ...{ Cpu: '512', Memory: '4096', RequiresCompatibilities: ['FARGATE'], NetworkMode: 'awsvpc' },
+      Cpu: '512',
+      Memory: '4096',
+      RequiresCompatibilities: ['FARGATE'],
+      NetworkMode: 'awsvpc',
       ContainerDefinitions: [Match.objectLike({ Name: 'dump', Essential: true })],
     });
     const [definition] = Object.values(template.findResources('AWS::ECS::TaskDefinition'));
@@ -127,9 +130,15 @@ describe('its tasks', () => {
 
   test('may write their own dumps and signs of life, seal, and read their secrets; not open, list others, or delete', () => {
     expect(actionsOf(child('TaskRole'))).toEqual([
-      ...['kms:Decrypt', 'kms:GenerateDataKey', 'kms:GenerateDataKey'],
-      ...['s3:AbortMultipartUpload', 's3:GetObject', 's3:ListBucket', 's3:PutObject', 's3:PutObjectRetention'],
-      ...['secretsmanager:GetSecretValue'],
+      'kms:Decrypt',
+      'kms:GenerateDataKey',
+      'kms:GenerateDataKey',
+      's3:AbortMultipartUpload',
+      's3:GetObject',
+      's3:ListBucket',
+      's3:PutObject',
+      's3:PutObjectRetention',
+      'secretsmanager:GetSecretValue',
     ]);
     const text = JSON.stringify(statementsOf(child('TaskRole')));
     for (const part of ['leases/sync-1/*', 'runs/*/participant.dump*', 'runs/*/tasks/sequencer/*', SECRET]) {

@@ -19,7 +19,7 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import { type Captured, EndReceipt } from '../../../src/core/sets/receipts.ts';
 import type { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
-import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Http } from '../../../src/io/http.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
@@ -58,7 +58,8 @@ function deployed(configured: CaptureSource = { identities: source }) {
   secrets.add(SECRET, PLACEHOLDER);
   secrets.mock.on(GetSecretValueCommand, { SecretId: 'arn:aws:secret' }).resolves({ SecretString: 'hunter2' });
   const answer = (value: unknown, status = 200) => ({
-    ...{ status, headers: new Map([['content-type', 'application/json']]) },
+    status,
+    headers: new Map([['content-type', 'application/json']]),
     body: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
   });
   const validator: { says: unknown } = { says: identitiesDump('a') };
@@ -75,13 +76,22 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const captures = createDeployedCaptures({
     ends: { identities: createFinishedCaptureTracker(), toy },
     sourceOf: (_, component) =>
-      component === 'identities' ? createDeployedSource(configured, reach) : { kind: 'toy', at: component, start: toy.start },
+      component === 'identities'
+        ? createDeployedSource(configured, reach)
+        : { kind: 'toy', at: component, start: toy.start },
   });
   const ports = {
-    ...{ vault, clock: { now }, signer: keys.signer, holderGone: () => false, protocolNamed: () => protocol },
+    vault,
+    clock: { now },
+    signer: keys.signer,
+    holderGone: () => false,
+    protocolNamed: () => protocol,
     captures: { ...captures, stop: async () => {} },
   };
-  const promotePorts = { vault, promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version) };
+  const promotePorts = {
+    vault,
+    promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version),
+  };
   const promoting = defineLocalStep(promoteIdentities, (input) => runPromote(input, promotePorts));
   const steps = { ...createBackupSteps(ports), promoteIdentities: promoting };
   const seen: unknown[] = [];
@@ -109,8 +119,11 @@ describe('identities of a deployed node', () => {
     expect(await world.backup('s1')).toMatchObject({ promoteIdentities: { promoted: [SECRET] } });
     const notes = await world.notesOf('s1');
     expect(notes).toMatchObject({
-      ...{ 'secret.name': SECRET, 'secret.versionId': current(world), 'secret.replaces': placeholder },
-      ...{ 'secret.form': 'gzip', class: 'plaintext' },
+      'secret.name': SECRET,
+      'secret.versionId': current(world),
+      'secret.replaces': placeholder,
+      'secret.form': 'gzip',
+      class: 'plaintext',
     });
     expect(world.secrets.stagesOf(SECRET, placeholder)).toEqual(['AWSPREVIOUS']);
   });

@@ -17,7 +17,7 @@ import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { EndReceipt } from '../../../src/core/sets/receipts.ts';
 import { type CaptureSource, CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
-import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { getReceiptKey } from '../../../src/vault/layout.ts';
@@ -46,24 +46,37 @@ const encryption: Encryption = {
 /** The real steps of a stack for this node, over a vault and a Secrets Manager in memory. */
 function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => CaptureSource | undefined = (s) => s) {
   const config = Config.parse({
-    ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
+    network: 'acme',
+    vault: { folder: 'v' },
+    encryption: 'none',
+    signing: { kms: 'k' },
     aws: { account: '111111111111', region: 'eu-central-1' },
     nodes: [
       {
-        ...{ name: 'master', protocol: 'multichain', blockchain: 'chain-1', rpc: node.origin, vpc },
+        name: 'master',
+        protocol: 'multichain',
+        blockchain: 'chain-1',
+        rpc: node.origin,
+        vpc,
         auth: { password: { secretsManager: ARN } },
       },
     ],
   });
   // As the Lambda reads them from its environment.
   const sources = CaptureSources.parse(JSON.parse(JSON.stringify(getCaptureSources(config))));
-  const [vault, secrets] = [new MemoryVault(), fakeSecretsManager()];
+  const vault = new MemoryVault();
+  const secrets = fakeSecretsManager();
   secrets.add(SECRET, PLACEHOLDER);
   secrets.mock.on(GetSecretValueCommand, { SecretId: ARN }).resolves({ SecretString: password });
   const clock = { now: () => new Date('2026-11-21T08:00:00Z') };
   const reach = {
-    ...{ vault, encryption, clock, secrets: secrets.client, rds: createRdsClient('eu-central-1') },
-    ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined },
+    vault,
+    encryption,
+    clock,
+    secrets: secrets.client,
+    rds: createRdsClient('eu-central-1'),
+    ecs: new ECSClient({ region: 'eu-central-1' }),
+    place: undefined,
   };
   const captures = createDeployedCaptures({
     ends: {},
@@ -71,7 +84,10 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
   });
   const { signer } = newKeys();
   const ports = { vault, clock, signer, holderGone: () => false, protocolNamed: getProtocol };
-  const promotePorts = { vault, promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version) };
+  const promotePorts = {
+    vault,
+    promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version),
+  };
   const steps = {
     ...createBackupSteps({ ...ports, captures: { ...captures, stop: async () => {} } }),
     promoteIdentities: defineLocalStep(promoteIdentities, (input) => runPromote(input, promotePorts)),
@@ -83,7 +99,8 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
     return (await machine.run({ run }, { executionId: 's1' })) as Record<string, unknown>;
   };
   const receipt = async () =>
-    (await readDocument(vault, getReceiptKey({ node: 'master', slot: 's1', fence: 1 }, 'keys', 'end'), EndReceipt))?.value;
+    (await readDocument(vault, getReceiptKey({ node: 'master', slot: 's1', fence: 1 }, 'keys', 'end'), EndReceipt))
+      ?.value;
   const current = () => secrets.valueOf(SECRET, secrets.holderOf(SECRET, 'AWSCURRENT'));
   return { vault, seen, backup, receipt, current };
 }

@@ -82,10 +82,7 @@ describe('a step', () => {
   const vault = ['s3:ListBucket', 's3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload'];
   /** Who writes more than leases locks what it writes. */
   const lock = 's3:PutObjectRetention';
-  const logs = [
-    ...['logs:CreateLogStream', 'logs:PutLogEvents'],
-    ...['xray:PutTraceSegments', 'xray:PutTelemetryRecords'],
-  ];
+  const logs = ['logs:CreateLogStream', 'logs:PutLogEvents', 'xray:PutTraceSegments', 'xray:PutTelemetryRecords'];
   const key = ['kms:Decrypt', 'kms:GenerateDataKey'];
   test.each([
     ['ClaimSlot', [...logs, ...vault, lock, ...key]],
@@ -94,8 +91,15 @@ describe('a step', () => {
     [
       'StartCapture',
       [
-        ...[...logs, ...vault, lock, ...key, 'kms:GenerateDataKey', 'secretsmanager:GetSecretValue'],
-        ...['secretsmanager:PutSecretValue', 'secretsmanager:DescribeSecret', ...key],
+        ...logs,
+        ...vault,
+        lock,
+        ...key,
+        'kms:GenerateDataKey',
+        'secretsmanager:GetSecretValue',
+        'secretsmanager:PutSecretValue',
+        'secretsmanager:DescribeSecret',
+        ...key,
       ],
     ],
     ['PollCapture', [...logs, ...vault, ...key]],
@@ -177,7 +181,9 @@ describe('the secret of a node', () => {
       .filter(({ Resource }) => JSON.stringify(Resource).includes(JSON.stringify(arn())))
       .flatMap(({ Action }) => Action);
     expect(rights.toSorted()).toEqual([
-      ...['secretsmanager:DescribeSecret', 'secretsmanager:PutSecretValue', 'secretsmanager:UpdateSecretVersionStage'],
+      'secretsmanager:DescribeSecret',
+      'secretsmanager:PutSecretValue',
+      'secretsmanager:UpdateSecretVersionStage',
     ]);
     expect(statements('PromoteIdentities')).toContainEqual(
       expect.objectContaining({ Action: 'secretsmanager:UpdateSecretVersionStage', Resource: arn() }),

@@ -4,7 +4,7 @@ import { retainNode } from '../../../lambdas/retain-node/contract.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { emitted } from '../../support/workflows.ts';
 
@@ -14,7 +14,8 @@ const NOTHING = { expired: [], snapshots: [], busy: [], swept: 0, bytes: 0, dama
 /** The real definition; `fault` is thrown before a node's answer. */
 function retention(fault: (node: string, times: number) => void = () => {}) {
   const calls: string[] = [];
-  let [now, most] = [0, 0];
+  let now = 0;
+  let most = 0;
   const steps = {
     listNodes: defineLocalStep(listNodes, async () => ({ nodes: NODES.map((node) => NodeName.parse(node)) })),
     retainNode: defineLocalStep(retainNode, async ({ node }) => {

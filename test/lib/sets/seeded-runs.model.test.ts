@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
-import { type LocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, type LocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { numbers } from '../../support/numbers.ts';
@@ -34,9 +34,14 @@ let atWork = 0;
 
 const runOf = (slot: string): Run =>
   Run.parse({
-    ...{ network: 'toy-net', node: 'toy-1', protocol: 'toy', slot, reason: 'schedule' },
+    network: 'toy-net',
+    node: 'toy-1',
+    protocol: 'toy',
+    slot,
+    reason: 'schedule',
     components: COMPONENTS.map((component) => ({ component, role: component })),
-    ...{ pollSeconds: 15, maxSpreadSeconds: 172_800 },
+    pollSeconds: 15,
+    maxSpreadSeconds: 172_800,
   });
 
 /** What a redrive calls again: a step with the input that it had. */

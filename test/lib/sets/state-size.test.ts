@@ -13,14 +13,14 @@ test('the state of the largest run that can be asked for, with the longest names
     role: n === 0 ? 'participant' : 'mediator',
   }));
   const run = Run.parse({
-    ...{
-      network: 'n'.repeat(40),
-      node: 'v'.repeat(24),
-      protocol: 'canton',
-      slot: 's'.repeat(64),
-      reason: 'config-change',
-    },
-    ...{ components, pollSeconds: 300, maxSpreadSeconds: 172_800 },
+    network: 'n'.repeat(40),
+    node: 'v'.repeat(24),
+    protocol: 'canton',
+    slot: 's'.repeat(64),
+    reason: 'config-change',
+    components,
+    pollSeconds: 300,
+    maxSpreadSeconds: 172_800,
   });
   const planned = await planWaves({ run, fence: Fence.parse(99_999) }, { protocolNamed: getProtocolOrdering });
   const state = { run, claimSlot: { run, outcome: 'taken', fence: 99_999, set: '' }, planWaves: planned };

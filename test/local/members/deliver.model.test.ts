@@ -13,7 +13,7 @@ import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { updateMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';

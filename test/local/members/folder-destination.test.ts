@@ -6,7 +6,11 @@ import type { Destination } from '../../../src/core/members/delivery.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { type FolderOptions, createFolderDestination, toMemberDiskFullError } from '../../../src/local/members/folder-destination.ts';
+import {
+  createFolderDestination,
+  type FolderOptions,
+  toMemberDiskFullError,
+} from '../../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 
@@ -31,7 +35,8 @@ behavesLikeADestination('a folder', folder, { readsBack: true });
 const besideAVault = async () => {
   const vault = await mkdtemp(join(tmpdir(), 'ledgerhold-vault-'));
   const files = new SealedFiles(vault);
-  const [one, another] = [await folder({ files }), await folder({ files })];
+  const one = await folder({ files });
+  const another = await folder({ files });
   for (const { destination } of [one, another]) await destination.check();
   const provide = async (key: string, bytes: Uint8Array) => {
     await mkdir(dirname(join(vault, key)), { recursive: true });
@@ -84,7 +89,8 @@ test('a folder that is missing is named, and is not made', async () => {
 });
 
 test('a link below the folder is named, and nothing is put where it leads', async () => {
-  const [path, elsewhere] = [await mkdtemp(join(tmpdir(), 'a-')), await mkdtemp(join(tmpdir(), 'b-'))];
+  const path = await mkdtemp(join(tmpdir(), 'a-'));
+  const elsewhere = await mkdtemp(join(tmpdir(), 'b-'));
   await symlink(elsewhere, join(path, 'ledgerhold'));
   const found = await createFolderDestination(path, 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'ANOTHER_FOLDER' }]);
@@ -99,7 +105,8 @@ describe('a folder that is changed after its check', () => {
     yield bytes;
   }
   const world = async () => {
-    const [path, elsewhere] = [await mkdtemp(join(tmpdir(), 'a-')), await mkdtemp(join(tmpdir(), 'b-'))];
+    const path = await mkdtemp(join(tmpdir(), 'a-'));
+    const elsewhere = await mkdtemp(join(tmpdir(), 'b-'));
     const open = () => createFolderDestination(path, 'acme', 'bank-a', { wasSound: true });
     const put = (to: Destination, key: string) => to.put(itemOf(key), body, AbortSignal.any([]));
     expect(await createFolderDestination(path, 'acme', 'bank-a').check()).toEqual([]);

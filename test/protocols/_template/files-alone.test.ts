@@ -7,7 +7,7 @@ import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { templateOrdering } from '../../../src/protocols/_template/ordering.ts';
 import type { TemplateNode } from '../../../src/protocols/_template/schema.ts';
 import type { SetLedger } from '../../../src/protocols/ledger.ts';
-import { OptionalComponents, defineSetNodeSchema } from '../../../src/protocols/node-schema.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../../../src/protocols/node-schema.ts';
 import { ServiceUrl } from '../../../src/protocols/values.ts';
 import { cliWith } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';

@@ -10,6 +10,8 @@ behavesLikeAProtocol(template, {
 });
 
 behavesLikeALedger(templateLedger, {
-  ...{ name: 'node-1', protocol: 'template', rpc: 'http://127.0.0.1:8545' },
+  name: 'node-1',
+  protocol: 'template',
+  rpc: 'http://127.0.0.1:8545',
   components: { node: { rds: 'node' } },
 });

@@ -4,7 +4,7 @@ import { createGuardedHttp } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { captureUsers, fetchUsersDocument } from '../../../src/protocols/canton-users/capture.ts';
 import { parseUsersDocument } from '../../../src/protocols/canton-users/document.ts';
-import { type LedgerApi, createLedgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
+import { createLedgerApi, type LedgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
 import type { FetchPorts } from '../../../src/protocols/fetched.ts';
 import type { Login } from '../../../src/protocols/login.ts';
 import {
@@ -29,7 +29,8 @@ const ports: FetchPorts = {
 };
 
 const noPause = { pause: async () => {}, random: () => 0 };
-const apiOf = (origin: string): LedgerApi => createLedgerApi({ ledgerApi: `${origin}/`, auth: undefined }, ports, noPause);
+const apiOf = (origin: string): LedgerApi =>
+  createLedgerApi({ ledgerApi: `${origin}/`, auth: undefined }, ports, noPause);
 
 const state = emptyParticipant();
 for (let n = 0; n < 25; n += 1) addUser(state, `user ${n}/a?b`);

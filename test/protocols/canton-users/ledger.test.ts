@@ -22,7 +22,9 @@ import { readAll } from '../../support/sentinels.ts';
 
 behavesLikeAProtocol(cantonUsers, {});
 behavesLikeALedger(cantonUsersLedger, {
-  ...{ name: 'bank-users', protocol: 'canton-users', ledgerApi: 'http://127.0.0.1:7575' },
+  name: 'bank-users',
+  protocol: 'canton-users',
+  ledgerApi: 'http://127.0.0.1:7575',
 });
 
 let cwd = '';
@@ -30,7 +32,9 @@ let recipient = '';
 let participant: LedgerApiStandIn;
 /** What the first backup said. */
 let sealed: Record<string, unknown> = {};
-const [alice, bob, external] = [partyId('alice'), partyId('bob'), partyId('external', `1220${'ef'.repeat(32)}`)];
+const alice = partyId('alice');
+const bob = partyId('bob');
+const external = partyId('external', `1220${'ef'.repeat(32)}`);
 const config = (ledgerApi: string) => `network: acme
 vault: { folder: ./vault }
 encryption: { recipients: [${recipient}] }
@@ -209,7 +213,8 @@ describe('the deduplication of a restored participant', () => {
   });
 
   test('says which synchronizers it does not hold for, since the participant is not connected to them', async () => {
-    const [old, passed] = ['old::1220ab', 'passed::1220ab'];
+    const old = 'old::1220ab';
+    const passed = 'passed::1220ab';
     participant.state.namesAll = true;
     participant.state.times = [
       ...at('2026-11-21T08:01:30Z'),

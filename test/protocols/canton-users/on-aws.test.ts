@@ -3,7 +3,11 @@ import type { Artifact } from '../../../src/core/sets/receipts.ts';
 import { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
-import { cantonUsersOnAws, getUsersCaptureSource, explainUsersNotOnAws } from '../../../src/protocols/canton-users/on-aws.ts';
+import {
+  cantonUsersOnAws,
+  explainUsersNotOnAws,
+  getUsersCaptureSource,
+} from '../../../src/protocols/canton-users/on-aws.ts';
 import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { bodyOf, serve } from '../../support/loopback.ts';
@@ -12,7 +16,10 @@ const arn = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledger-api'
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
 const nodeWith = (more: object) =>
   CantonUsersNode.parse({
-    ...{ name: 'users', protocol: 'canton-users', ledgerApi: 'http://10.0.0.7:7575', vpc },
+    name: 'users',
+    protocol: 'canton-users',
+    ledgerApi: 'http://10.0.0.7:7575',
+    vpc,
     auth: { tokenUrl: 'https://login.example/token', clientId: 'backup', clientSecret: { secretsManager: arn } },
     ...more,
   });

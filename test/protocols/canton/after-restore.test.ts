@@ -3,7 +3,9 @@ import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
 import { describeLaterUpgrade } from '../../../src/protocols/canton/upgrades.ts';
 import { deduplicationWaits } from '../../../src/protocols/canton/waits.ts';
 
-const [old, current, other] = ['sync::1220aa::34-0', 'sync::1220aa::35-1', 'other::1220bb::34-4'] as const;
+const old = 'sync::1220aa::34-0';
+const current = 'sync::1220aa::35-1';
+const other = 'other::1220bb::34-4';
 
 describe('an upgrade of a synchronizer', () => {
   test('is named if the set knows only the synchronizer from before', () => {

@@ -155,7 +155,8 @@ describe('a position', () => {
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
     });
-    const [mine, other] = [ledgerFacts('7')['lapi_parameters'] ?? [], ledgerFacts('8')['lapi_parameters'] ?? []];
+    const mine = ledgerFacts('7')['lapi_parameters'] ?? [];
+    const other = ledgerFacts('8')['lapi_parameters'] ?? [];
     const elsewhere = inSchema('old', ...other.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])));
     expect(read('participant', ledgerFacts('7', { lapi_parameters: [...mine, ...elsewhere] }))).toMatchObject({
       status: 'unknown',

@@ -1,7 +1,7 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 import {
   ibft2Seal,
@@ -42,7 +42,11 @@ const startOf = (block: number) => chain.blocks.slice(0, block).reduce((sum, { l
 describe('a file of blocks', () => {
   test('is proven, and told by its ends', () => {
     expect(verify(file)).toMatchObject({
-      ...{ blocks: 6, transactions: 46, rules: { keccak: 6 }, unchecked: 0, problems: [] },
+      blocks: 6,
+      transactions: 46,
+      rules: { keccak: 6 },
+      unchecked: 0,
+      problems: [],
       first: { number: 0, hash: chain.hashes[0], parentHash: `0x${'00'.repeat(32)}` },
       last: { number: 5, hash: chain.hashes[5] },
     });

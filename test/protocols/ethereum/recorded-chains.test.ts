@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
 import { beforeAll, expect, test } from '@jest/globals';
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
-import { HASH_RULES, getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { toHex, type Keccak, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { getCandidateHashRules, HASH_RULES } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { createKeccak256, type Keccak, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../support/chain/fixtures.ts';
 

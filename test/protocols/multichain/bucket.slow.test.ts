@@ -27,8 +27,10 @@ function onOneMachine(program: string) {
     await s3.send(new CreateBucketCommand({ Bucket: 'backups' }));
     s3.destroy();
     Object.assign(process.env, {
-      ...{ AWS_ACCESS_KEY_ID: credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey },
-      ...{ AWS_EC2_METADATA_DISABLED: 'true', RPC_PASSWORD: password },
+      AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+      AWS_EC2_METADATA_DISABLED: 'true',
+      RPC_PASSWORD: password,
     });
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-bucket-'));
     await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));

@@ -143,7 +143,10 @@ nodes:
     });
     expect(fresh?.wallet.size).toBe(4);
     expect((await cli('doctor')).stdout).not.toContain('another node');
-    expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toMatchObject({ n: 1, to: fresh?.origin });
+    expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toMatchObject({
+      n: 1,
+      to: fresh?.origin,
+    });
     // The new node has an identity of its own, and backups continue; those of any other node do not.
     await config(replica);
     expect(await json('backup', '--slot', 'of-another')).toMatchObject({ code: 'IDENTITY_CHANGED' });
@@ -267,7 +270,13 @@ nodes:
       error: { message: expect.stringContaining('`replaces` in the config does not name the old node') },
     });
     const { stdout, exit } = await cli(
-      ...['restore', 'apply', 'plan.json', '--fenced-by', 'Ana', '--because', 'its disk is shredded'],
+      'restore',
+      'apply',
+      'plan.json',
+      '--fenced-by',
+      'Ana',
+      '--because',
+      'its disk is shredded',
     );
     expect([exit, stdout]).toEqual([0, expect.stringMatching(/says Ana, as .* on .*: its disk is shredded/)]);
     const takeover = await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master');

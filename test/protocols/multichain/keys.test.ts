@@ -377,7 +377,9 @@ describe('putting keys back', () => {
     await using old = await startOwner(network, { passphrase: password, isDamaged: true });
     await createKeysComponent(configured(old.origin, more)).capture(portsWith(stored));
     await using node = await startNode({ chain: network.chain, password });
-    expect(await createKeysComponent(configured(node.origin, more)).preflight?.(Buffer.concat(stored), portsWith([]))).toEqual([
+    expect(
+      await createKeysComponent(configured(node.origin, more)).preflight?.(Buffer.concat(stored), portsWith([])),
+    ).toEqual([
       expect.stringContaining('gets the keys in clear'),
       expect.stringContaining('may exist: it has no peer'),
     ]);

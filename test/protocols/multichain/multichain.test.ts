@@ -11,7 +11,10 @@ import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.
 behavesLikeAProtocol(multichain, {});
 
 const node = {
-  ...{ name: 'master', protocol: 'multichain', blockchain: 'chain-1', rpc: 'http://127.0.0.1:6446' },
+  name: 'master',
+  protocol: 'multichain',
+  blockchain: 'chain-1',
+  rpc: 'http://127.0.0.1:6446',
   auth: { password: { env: 'PASSWORD' } },
 };
 
@@ -19,8 +22,11 @@ const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-
 const deployable = { ...node, rpc: 'https://node.example.com', auth: { password: { secretsManager: ARN } } };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
 const configOf = (of: object) => ({
-  ...{ network: 'acme', vault: { s3: { bucket: 'my-backups', region: 'eu-central-1' } }, encryption: 'none' },
-  ...{ signing: { keyFile: './key.pem' }, nodes: [of] },
+  network: 'acme',
+  vault: { s3: { bucket: 'my-backups', region: 'eu-central-1' } },
+  encryption: 'none',
+  signing: { keyFile: './key.pem' },
+  nodes: [of],
 });
 const onAws = { account: '111111111111', region: 'eu-central-1' };
 

@@ -87,7 +87,8 @@ describe('a replica that a backup stops', () => {
         send(signal);
       };
       const ended = await runCli(['backup', '--json'], {
-        ...{ cwd: world.cwd, env: world.env },
+        cwd: world.cwd,
+        env: world.env,
         onStart: (send) => void onStart(send),
       });
       expect(ended.json()).toMatchObject({ code });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { REQUIRED_ENTRIES, listArchiveChunks } from '../../../src/protocols/multichain/state/files.ts';
+import { listArchiveChunks, REQUIRED_ENTRIES } from '../../../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 
@@ -63,7 +63,8 @@ describeWithRecordings('the data folder of a real replica', () => {
     });
     await mkdir(join(folder, 'back'));
     execFileSync('tar', ['-xf', '-', '-C', join(folder, 'back')], { input: archive });
-    const [before, after] = [await digests(join(folder, 'ledger1')), await digests(join(folder, 'back'))];
+    const before = await digests(join(folder, 'ledger1'));
+    const after = await digests(join(folder, 'back'));
     for (const [path, digest] of after)
       if (path !== RECORD_PATH) expect([path, digest]).toEqual([path, before.get(path)]);
     expect([...before.keys()].filter((path) => !after.has(path)).toSorted()).toEqual(['.lock', 'debug.log']);
@@ -79,11 +80,16 @@ test('a set that lacks keys of the copied wallet is refuted', () => {
       source: '',
     });
     const component = (role: string, value: number) => ({
-      ...{ component: role, role },
+      component: role,
+      role,
       reading: { status: 'known' as const, role, identity: '1abc', counters: [counter(value)] },
     });
     const { laws, sameIdentity } = multichain;
-    return evaluateInvariants({ laws, sameIdentity, readings: [component('state', inState), component('keys', captured)] });
+    return evaluateInvariants({
+      laws,
+      sameIdentity,
+      readings: [component('state', inState), component('keys', captured)],
+    });
   };
   expect(judged(3, 4)).toMatchObject({ status: 'proven' });
   expect(judged(5, 4)).toMatchObject({

@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import {
   createTarPadding,
+  createTarReader,
+  encodeTarHeader,
   TAR_END,
   type TarEntry,
-  encodeTarHeader,
-  createTarReader,
 } from '../../../src/protocols/multichain/state/tar.ts';
 
 const modifiedAt = new Date('2026-11-21T06:31:00Z');
@@ -14,7 +14,11 @@ const file = (path: string, size: number): TarEntry => ({ path, size, mode: 0o60
 
 const archive = (files: readonly (readonly [path: string, bytes: Buffer])[]): Buffer =>
   Buffer.concat([
-    ...files.flatMap(([path, bytes]) => [encodeTarHeader(file(path, bytes.length)), bytes, createTarPadding(bytes.length)]),
+    ...files.flatMap(([path, bytes]) => [
+      encodeTarHeader(file(path, bytes.length)),
+      bytes,
+      createTarPadding(bytes.length),
+    ]),
     TAR_END,
   ]);
 

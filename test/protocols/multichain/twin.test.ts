@@ -39,7 +39,9 @@ describeWithRecordings('a real node, and a second one that was started with its 
       seen: [`the new node is connected to the old node, ${old().identity}`],
       missing: [],
     });
-    expect(await multichainFence.pauseNewNode(configured(twin.origin), old(), portsWith([]))).toContain('its mining is paused');
+    expect(await multichainFence.pauseNewNode(configured(twin.origin), old(), portsWith([]))).toContain(
+      'its mining is paused',
+    );
     expect(twin.answer('getinfo')).toMatchObject({ incomingpaused: false, miningpaused: true });
   });
 

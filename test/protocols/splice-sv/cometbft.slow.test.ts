@@ -82,7 +82,9 @@ nodes:
         annotations: { 'ledgerhold/snapshot-handle': `projects/p/snapshots/${snapshot}` },
       },
       spec: {
-        ...{ accessModes: ['ReadWriteOnce'], storageClassName: 'premium', volumeMode: 'Filesystem' },
+        accessModes: ['ReadWriteOnce'],
+        storageClassName: 'premium',
+        volumeMode: 'Filesystem',
         resources: { requests: { storage: '480Gi' } },
         dataSource: { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: snapshot },
       },
@@ -114,8 +116,14 @@ nodes:
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const { signal } = new AbortController();
     const shell: CliContext = {
-      ...{ flags: { config: 'ledgerhold.yaml', json: false, quiet: true }, cwd: folder, env: env(), signal },
-      ...{ clock: { now: () => new Date() }, note: () => {}, warn: () => {}, redraw: async () => true },
+      flags: { config: 'ledgerhold.yaml', json: false, quiet: true },
+      cwd: folder,
+      env: env(),
+      signal,
+      clock: { now: () => new Date() },
+      note: () => {},
+      warn: () => {},
+      redraw: async () => true,
       progress: () => Promise.reject(new Error('retention has no bars')),
     };
     const loaded = await loadConfig(shell);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
-import { fetchScanFacts, describeSynchronizerChange } from '../../../src/protocols/splice/scan.ts';
+import { describeSynchronizerChange, fetchScanFacts } from '../../../src/protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 
 const domain = (domainId: string, ...sequencers: [migrationId: number, synchronizerSerial?: number][]) => ({
@@ -87,7 +87,9 @@ describe('fetchScanFacts', () => {
 describe('describeSynchronizerChange', () => {
   const now = { serial: '2', logicalSynchronizer: global, migrationId: 'none: the serial counts' };
   const set = (serial: string, synchronizer = global) => ({
-    ...{ 'identities.serial': serial, 'identities.logicalSynchronizer': synchronizer, 'participant.server': '15.18' },
+    'identities.serial': serial,
+    'identities.logicalSynchronizer': synchronizer,
+    'participant.server': '15.18',
   });
 
   test('tells of an upgrade by the serials of then and now', () => {

@@ -82,7 +82,11 @@ export class RealNode implements Lightningd {
   }
 
   async call<Result>(method: string, params: object = {}): Promise<Result> {
-    return (await createLightningRpc({ folder: this.#folder }, AbortSignal.any([]))(method, params, z.unknown())) as Result;
+    return (await createLightningRpc({ folder: this.#folder }, AbortSignal.any([]))(
+      method,
+      params,
+      z.unknown(),
+    )) as Result;
   }
 
   /** Rejects with the end of the log if lightningd ends first. */

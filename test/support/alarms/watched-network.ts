@@ -46,10 +46,16 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
   const watchdog = (await schedules()).find(({ ScheduleExpression }) => ScheduleExpression === 'rate(5 minutes)');
   if (watchdog === undefined) throw new Error('nothing is scheduled every five minutes');
   const { LoggingConfig, Environment } = await aws<FunctionConfiguration>(
-    ...['lambda', 'get-function-configuration', '--function-name', watchdog.Target.Arn],
+    'lambda',
+    'get-function-configuration',
+    '--function-name',
+    watchdog.Target.Arn,
   );
   return {
-    ...{ reader, aws, schedules, watched: Environment.Variables },
+    reader,
+    aws,
+    schedules,
+    watched: Environment.Variables,
     raised: async () => {
       // On a busy machine the emulator can miss a function's last lines, and the watchdog's last one is its sign of life.
       for (let attempt = 1; ; attempt += 1) {
@@ -61,7 +67,10 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
     },
     saidBy: async (step) => {
       const { logGroups } = await aws<{ logGroups: { logGroupName: string }[] }>(
-        ...['logs', 'describe-log-groups', '--log-group-name-pattern', step],
+        'logs',
+        'describe-log-groups',
+        '--log-group-name-pattern',
+        step,
       );
       const lines = await linesSince(aws, logGroups[0]?.logGroupName ?? step, 0);
       return lines.map((line) => (JSON.parse(line) as { message: string }).message);
@@ -104,7 +113,8 @@ export const aboutAws =
 
 /** Who was told to write the stack's outputs into the config (docs/deploy.md), with the commands that runbooks name. */
 async function operator({ ministack, app }: DeployedNetwork, nodes: string): Promise<WatchedNetwork['reader']> {
-  const [cwd, bin] = [join(ministack.home, 'operator'), join(ministack.home, 'operator/bin')];
+  const cwd = join(ministack.home, 'operator');
+  const bin = join(ministack.home, 'operator/bin');
   await mkdir(bin, { recursive: true });
   const [bucket, prefix] = (await app.output('Vault')).replace('s3://', '').split('/');
   const config = COMMON.replace('{ folder: ./vault }', `{ s3: { bucket: ${bucket}, prefix: ${prefix} } }`).replace(
@@ -137,7 +147,12 @@ interface FunctionConfiguration {
 /** Lines of JSON. */
 async function linesSince(aws: WatchedNetwork['aws'], group: string, since: number): Promise<string[]> {
   const { events } = await aws<{ events: { message: string }[] }>(
-    ...['logs', 'filter-log-events', '--log-group-name', group, '--start-time', String(since)],
+    'logs',
+    'filter-log-events',
+    '--log-group-name',
+    group,
+    '--start-time',
+    String(since),
   );
   return events.flatMap(({ message }) => message.split('\n')).filter((line) => line.startsWith('{'));
 }

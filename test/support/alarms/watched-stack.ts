@@ -21,15 +21,21 @@ export function watchedStack(
     Object.entries(nodes).map(([node, [first = '']]) => [node, { [first]: identities }]),
   );
   const backup = new LedgerBackup(stack, 'LedgerBackup', {
-    ...{ network: NetworkName.parse(network), captures, snapshots: true },
+    network: NetworkName.parse(network),
+    captures,
+    snapshots: true,
     secondVault: { bucket: 'second', prefix: '', account: '222222222222', region: 'eu-west-1' },
     listeners: { emails: ['ops@example.com'], pager: 'https://pager.example.com/hook' },
     nodes: Object.entries(nodes).map(([node, components]) => ({
-      ...{ everySeconds: 14_400, enabled: true },
+      everySeconds: 14_400,
+      enabled: true,
       run: {
-        ...{ network: NetworkName.parse(network), node: NodeName.parse(node), protocol: 'splice' },
+        network: NetworkName.parse(network),
+        node: NodeName.parse(node),
+        protocol: 'splice',
         components: components.map((each) => ({ component: ComponentName.parse(each), role: each })),
-        ...{ pollSeconds: 30, maxSpreadSeconds: 3600 },
+        pollSeconds: 30,
+        maxSpreadSeconds: 3600,
       },
     })),
   });

@@ -7,13 +7,13 @@ import { createPowertoolsJournal } from '../../../lambdas/journal.ts';
 import { serve } from '../../../lambdas/serve.ts';
 import { WatchedNode, watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { run, type WatchdogPorts } from '../../../lambdas/watchdog/run.ts';
-import { findKeyProblem, createKeyInspector } from '../../../src/aws/key-states.ts';
+import { createKeyInspector, findKeyProblem } from '../../../src/aws/key-states.ts';
 import { createKmsSigner } from '../../../src/aws/kms-signer.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { readSecretState } from '../../../src/aws/secret-states.ts';
-import { fetchSnapshotQuotaUsage } from '../../../src/aws/snapshots/quotas.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import { fetchSnapshotQuotaUsage } from '../../../src/aws/snapshots/quotas.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
@@ -30,13 +30,19 @@ export const IDENTITIES = 'arn:aws:secretsmanager:eu-central-1:111111111111:secr
 
 export const watchedToy = (node = 'toy-1'): WatchedNode =>
   WatchedNode.parse({
-    ...{ node, everySeconds: 14_400, timeZone: 'UTC', components: ['app', 'ledger'] },
-    ...{ credentials: [CREDENTIALS], identities: IDENTITIES },
+    node,
+    everySeconds: 14_400,
+    timeZone: 'UTC',
+    components: ['app', 'ledger'],
+    credentials: [CREDENTIALS],
+    identities: IDENTITIES,
   });
 
 /** A deployed watchdog but for the deployment: its ports are those of AWS, over HTTP, and its numbers those of its log. */
 export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()]) {
-  const [s3, account, keys] = [await startFaultyS3(), await startAwsAccount(), newKeys()];
+  const s3 = await startFaultyS3();
+  const account = await startAwsAccount();
+  const keys = newKeys();
   const at = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
   const there = { ...at, endpoint: account.endpoint, maxAttempts: 1 };
   const client = createS3Client({ ...at, endpoint: s3.endpoint });
@@ -47,15 +53,18 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
   const rds = fakeRds({ now: () => world.now });
   const rdsServer = await rds.serve({ maxAttempts: 1 });
   const world = { s3, account, rds, keys, vault: vault as Vault, now: new Date('2026-11-01T08:10:00Z') };
-  const [kms, secrets] = [new KMSClient(there), new SecretsManagerClient(there)];
+  const kms = new KMSClient(there);
+  const secrets = new SecretsManagerClient(there);
   const portsOf = (): WatchdogPorts => ({
-    ...{ vault: world.vault, clock: { now: () => world.now }, protocolNamed: () => toyProtocol },
-    ...{
-      keys: KEYS.slice(0, 1),
-      vaultKeys: KEYS.slice(1),
-      listRetainedSets: createRetainedSetsReader(world.vault, { now: () => world.now }),
-    },
-    ...{ gauges: createEmfGauges(), journal: createPowertoolsJournal(), heads: new Map<string, number>() },
+    vault: world.vault,
+    clock: { now: () => world.now },
+    protocolNamed: () => toyProtocol,
+    keys: KEYS.slice(0, 1),
+    vaultKeys: KEYS.slice(1),
+    listRetainedSets: createRetainedSetsReader(world.vault, { now: () => world.now }),
+    gauges: createEmfGauges(),
+    journal: createPowertoolsJournal(),
+    heads: new Map<string, number>(),
     publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
     findKeyProblem: (arn) => findKeyProblem(kms, arn),
     inspectKey: createKeyInspector(there),

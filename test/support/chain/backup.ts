@@ -29,19 +29,31 @@ export async function backUpChain(nodes: readonly GethNode[], backup: ChainBacku
   if (monitor === undefined) throw new Error('a chain needs a node');
   const source = await openChainSource(
     {
-      ...{ client: 'geth', monitor, validators: addresses, agreement: 'all', confirmations: 0 },
-      ...{ blocksPerFile, compression },
+      client: 'geth',
+      monitor,
+      validators: addresses,
+      agreement: 'all',
+      confirmations: 0,
+      blocksPerFile,
+      compression,
     },
     clock,
   );
   const workflow = createChainRuntime(emitted('chain'), {
-    ...{ vault, clock, signer: keys.signer, holderGone: () => false },
-    ...{ openChain: async () => source, blocksPerFile: () => blocksPerFile },
+    vault,
+    clock,
+    signer: keys.signer,
+    holderGone: () => false,
+    openChain: async () => source,
+    blocksPerFile: () => blocksPerFile,
   });
   return workflow(
     {
-      ...{ network: NETWORK, node: NodeName.parse(node), protocol: 'ethereum' },
-      ...{ slot: Slot.parse(slot), reason: 'manual' },
+      network: NETWORK,
+      node: NodeName.parse(node),
+      protocol: 'ethereum',
+      slot: Slot.parse(slot),
+      reason: 'manual',
     },
     { executionId: 'test' },
   );

@@ -42,7 +42,9 @@ ${more}`,
     );
   await configure('');
   return {
-    ...{ cwd, node, configure },
+    cwd,
+    node,
+    configure,
     cli: (...args) => runCli([...args, '--json'], { cwd, ...(now && { now }) }),
     [Symbol.asyncDispose]: async () => {
       await node[Symbol.asyncDispose]();

@@ -51,7 +51,14 @@ async function newSigner(binary: string, datadir: string, password: string) {
   const key = join(datadir, 'signer.key');
   await writeFile(key, randomBytes(32).toString('hex'), { mode: 0o600 });
   const out = await geth(binary, [
-    ...['--datadir', datadir, '--lightkdf', 'account', 'import', '--password', password, key],
+    '--datadir',
+    datadir,
+    '--lightkdf',
+    'account',
+    'import',
+    '--password',
+    password,
+    key,
   ]);
   const address = /\{([0-9a-f]{40})\}/.exec(out)?.[1];
   if (address === undefined) throw new Error(`no address in ${out}`);
@@ -61,9 +68,26 @@ async function newSigner(binary: string, datadir: string, password: string) {
 async function startSigner(binary: string, datadir: string, address: string, password: string): Promise<GethNode> {
   const [port] = await reserveFreePorts(1);
   return startGeth(binary, datadir, [
-    ...[SCHEME, '--networkid', String(CHAIN_ID), '--port', String(port), '--nat', 'extip:127.0.0.1', '--nodiscover'],
-    ...['--syncmode', 'full', '--cache', '64', '--mine', '--miner.etherbase', `0x${address}`],
-    ...['--unlock', `0x${address}`, '--password', password, '--allow-insecure-unlock'],
+    SCHEME,
+    '--networkid',
+    String(CHAIN_ID),
+    '--port',
+    String(port),
+    '--nat',
+    'extip:127.0.0.1',
+    '--nodiscover',
+    '--syncmode',
+    'full',
+    '--cache',
+    '64',
+    '--mine',
+    '--miner.etherbase',
+    `0x${address}`,
+    '--unlock',
+    `0x${address}`,
+    '--password',
+    password,
+    '--allow-insecure-unlock',
   ]);
 }
 
@@ -80,10 +104,15 @@ const forks = ['homestead', 'eip150', 'eip155', 'eip158', 'byzantium', 'constant
 /** Signers stand in the extra data in ascending order, between 32 bytes of vanity and 65 for a seal. */
 const cliqueGenesis = (signers: readonly string[]) => ({
   config: {
-    ...{ chainId: CHAIN_ID, clique: { period: 1, epoch: 30_000 }, berlinBlock: 0, londonBlock: 0 },
+    chainId: CHAIN_ID,
+    clique: { period: 1, epoch: 30_000 },
+    berlinBlock: 0,
+    londonBlock: 0,
     ...Object.fromEntries(forks.map((name) => [`${name}Block`, 0])),
   },
-  ...{ difficulty: '0x1', gasLimit: '0x1c9c380', baseFeePerGas: '0x7' },
+  difficulty: '0x1',
+  gasLimit: '0x1c9c380',
+  baseFeePerGas: '0x7',
   extraData: `0x${'00'.repeat(32)}${signers.toSorted().join('')}${'00'.repeat(65)}`,
   alloc: Object.fromEntries(signers.map((address) => [address, { balance: '0x3635c9adc5dea00000' }])),
 });

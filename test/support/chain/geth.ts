@@ -5,8 +5,12 @@ import { join } from 'node:path';
 import { describe } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { createJsonRpcClient } from '../../../src/io/json-rpc.ts';
-import { reserveFreePorts, type SupervisedProgram, startSupervisedProgram } from '../../../src/io/supervised-program.ts';
 import { startProgram } from '../../../src/io/postgres/program.ts';
+import {
+  reserveFreePorts,
+  type SupervisedProgram,
+  startSupervisedProgram,
+} from '../../../src/io/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 export type GethVersion = '1.17.8' | '1.13.15';
@@ -61,8 +65,20 @@ export function startDev(binary: string, datadir: string): Promise<GethNode> {
 export async function startGeth(binary: string, datadir: string, args: readonly string[]): Promise<GethNode> {
   const [port = 0, engine = 0] = await reserveFreePorts(2);
   const words = [
-    ...[binary, '--datadir', datadir, ...args, '--ipcdisable', '--http', '--http.addr', '127.0.0.1'],
-    ...['--http.port', String(port), '--http.api', 'eth,debug,admin,web3,clique', '--authrpc.port', String(engine)],
+    binary,
+    '--datadir',
+    datadir,
+    ...args,
+    '--ipcdisable',
+    '--http',
+    '--http.addr',
+    '127.0.0.1',
+    '--http.port',
+    String(port),
+    '--http.api',
+    'eth,debug,admin,web3,clique',
+    '--authrpc.port',
+    String(engine),
   ];
   const program = startSupervisedProgram(words, {});
   const url = `http://127.0.0.1:${port}`;

@@ -23,7 +23,10 @@ export async function watchedNode(
   const fake = await ethereumNode(options);
   const [warnings, pauses]: [string[], number[]] = [[], []];
   const node = openChainNode({
-    ...{ name: 'node-1', url: `${fake.url}/v3/${SECRET_PATH}`, client: 'geth', random: () => 0.5 },
+    name: 'node-1',
+    url: `${fake.url}/v3/${SECRET_PATH}`,
+    client: 'geth',
+    random: () => 0.5,
     http: createGuardedHttp(allowOrigins([fake.url]), { totalMs: settings.totalMs ?? 10_000 }),
     pause: async (seconds) => void pauses.push(seconds),
     warn: (text) => warnings.push(text),

@@ -38,7 +38,10 @@ export function payloadsIn(file: Uint8Array): string[] {
 /** Stores a payload, as Tessera does before it gives out its hash. */
 export const storePayload = (tessera: Client, hash: Uint8Array) =>
   tessera.query('INSERT INTO encrypted_transaction VALUES ($1, $2, $3, $4)', [
-    ...[hash, randomBytes(256), 'LEGACY', Date.now()],
+    hash,
+    randomBytes(256),
+    'LEGACY',
+    Date.now(),
   ]);
 
 export interface PrivateLoad {

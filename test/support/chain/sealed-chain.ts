@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { keccak } from 'hash-wasm';
 import secp256k1 from 'secp256k1';
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 import type { ChainProblem } from '../../../src/protocols/ethereum/report.ts';
 import { parseConsensus } from '../../../src/protocols/ethereum/seals/consensus.ts';
-import { type CommittedRange, verifySeals } from '../../../src/protocols/ethereum/seals/verify-seals.ts';
 import { createSealReaderFactory } from '../../../src/protocols/ethereum/seals/seal-reader.ts';
 import type { SealSpan } from '../../../src/protocols/ethereum/seals/spans.ts';
+import { type CommittedRange, verifySeals } from '../../../src/protocols/ethereum/seals/verify-seals.ts';
 
 /** Writes chains that validators have really sealed, by the rules of each protocol, with keys that are made here. */
 export interface Member {
@@ -76,8 +76,20 @@ async function sealedBlock(block: SealedBlock, number: number, parent: Uint8Arra
   const coinbase = number === 0 ? undefined : inHeader ? vote?.on : proposer;
   const ommers = await digest(RLP.encode([]));
   const header = (extra: Uint8Array): Input[] => [
-    ...[parent, ommers, coinbase?.address ?? zeros(20), zeros(32), EMPTY_ROOT, zeros(32), zeros(256), 1, number],
-    ...[8_000_000, 0, 1_700_000_000 + number, extra, protocol === 'clique' ? zeros(32) : ISTANBUL],
+    parent,
+    ommers,
+    coinbase?.address ?? zeros(20),
+    zeros(32),
+    EMPTY_ROOT,
+    zeros(32),
+    zeros(256),
+    1,
+    number,
+    8_000_000,
+    0,
+    1_700_000_000 + number,
+    extra,
+    protocol === 'clique' ? zeros(32) : ISTANBUL,
     zeros(8).fill(inHeader && vote?.add === true ? 255 : 0),
   ];
   const hashOf = (extra: Uint8Array) => digest(RLP.encode(header(extra)));
@@ -123,7 +135,8 @@ const bft =
   async (block, number, hashOf) => {
     const { signers = block.validators, vote, round = 0, sealedRound = round } = block;
     const listed = [
-      ...[zeros(32), addresses(block)],
+      zeros(32),
+      addresses(block),
       vote === undefined ? noVote : [vote.on.address, Uint8Array.of(vote.add ? 255 : 0)],
     ];
     const committed = await hashOf(RLP.encode([...listed, roundOf(sealedRound), ...unsealed]));

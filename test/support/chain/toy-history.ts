@@ -1,7 +1,11 @@
 import { type ChainRun, ConsensusStalled } from '../../../src/core/chain/chain.ts';
 import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { type ChainRuntimePorts, type ChainState, createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
+import {
+  type ChainRuntimePorts,
+  type ChainState,
+  createChainRuntime,
+} from '../../../src/features/backup/runtime/chain.ts';
 import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Keys, newKeys } from '../sets/toy-sets.ts';
@@ -19,8 +23,11 @@ export interface HistoryPlace<V extends Vault> {
 }
 
 const runAt = (network: string, slot: string): ChainRun => ({
-  ...{ network: NetworkName.parse(network), node: CHAIN_NODE, protocol: 'ethereum' },
-  ...{ slot: Slot.parse(slot), reason: 'manual' },
+  network: NetworkName.parse(network),
+  node: CHAIN_NODE,
+  protocol: 'ethereum',
+  slot: Slot.parse(slot),
+  reason: 'manual',
 });
 
 /** Runs of the real steps over a vault and a node with `count` blocks. */
@@ -37,13 +44,20 @@ export async function historyIn<V extends Vault>(
     if (state.stalled || (state.doubted && asked[0] === asked[1]))
       throw new ConsensusStalled('bank-a calls block 9 otherwise', 'Look at bank-a.');
     const [lowest, highest] = asked;
-    return source.agree(lowest, state.validator === node ? highest : Math.min(highest, await state.validator.fetchHead()));
+    return source.agree(
+      lowest,
+      state.validator === node ? highest : Math.min(highest, await state.validator.fetchHead()),
+    );
   };
   const queryValidators: typeof source.queryValidators = (block) => toySource(state.validator).queryValidators(block);
   let runs = 0;
   const ports: ChainRuntimePorts = {
-    ...{ vault, clock: { now }, signer: keys.signer, holderGone: (holder: string) => holder !== `run-${runs}` },
-    ...{ openChain: async () => ({ ...source, agree, queryValidators }), blocksPerFile: () => source.blocksPerFile },
+    vault,
+    clock: { now },
+    signer: keys.signer,
+    holderGone: (holder: string) => holder !== `run-${runs}`,
+    openChain: async () => ({ ...source, agree, queryValidators }),
+    blocksPerFile: () => source.blocksPerFile,
   };
   const workflow = createChainRuntime(emitted('chain'), ports);
   const run = (slot: string): Promise<ChainState> => {
@@ -53,7 +67,10 @@ export async function historyIn<V extends Vault>(
   return {
     /** Of the steps, which take them anew at each call. */
     ports,
-    ...{ keys, vault, node, run },
+    keys,
+    vault,
+    node,
+    run,
     /** From now on the validators agree on an end, and on no single block that they are asked about. */
     doubt: () => {
       state.doubted = true;
@@ -75,7 +92,9 @@ export async function historyIn<V extends Vault>(
 export const historyWorld = (count: number, settings: Parameters<typeof toySource>[1] = {}) =>
   historyIn(
     {
-      ...{ vault: new MemoryVault(), keys: newKeys(), network: 'acme' },
+      vault: new MemoryVault(),
+      keys: newKeys(),
+      network: 'acme',
       now: () => new Date('2026-11-01T00:00:00Z'),
     },
     count,

@@ -1,6 +1,6 @@
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { RuleChoice } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import type { Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { createBlockVerifier, type Findings } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 

@@ -31,7 +31,10 @@ const digest = async (bytes: Uint8Array): Promise<Uint8Array> => Buffer.from(awa
 const ISTANBUL = Buffer.from('63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365', 'hex');
 
 export const plainSeal = (extra: Uint8Array = zeros(0)): Seal => ({
-  ...{ mix: zeros(32), extra, hashed: extra, loose: 0 },
+  mix: zeros(32),
+  extra,
+  hashed: extra,
+  loose: 0,
 });
 
 const VALIDATORS = [zeros(20).fill(1), zeros(20).fill(2)];
@@ -82,8 +85,21 @@ async function toyBlock(block: ToyBlock, number: number, parent: Uint8Array) {
   const roots = { transactions: await listRootOf(transactions), withdrawals: await listRootOf(withdrawals ?? []) };
   const ommersHash = await digest(RLP.encode([...ommers]));
   const header = (extra: Uint8Array): Input[] => [
-    ...[parent, ommersHash, zeros(20), zeros(32), roots.transactions, zeros(32), zeros(256), 1, number],
-    ...[8_000_000, 0, block.timestamp ?? 1_700_000_000 + number, extra, seal.mix, zeros(8)],
+    parent,
+    ommersHash,
+    zeros(20),
+    zeros(32),
+    roots.transactions,
+    zeros(32),
+    zeros(256),
+    1,
+    number,
+    8_000_000,
+    0,
+    block.timestamp ?? 1_700_000_000 + number,
+    extra,
+    seal.mix,
+    zeros(8),
     ...(withdrawals === undefined ? fields : [7, roots.withdrawals, ...fields]),
   ];
   const body: Input[] = [

@@ -1,5 +1,5 @@
-import type { TerminationSignal, ExitCode } from '../../../src/cli/exit-codes.ts';
-import { run, type CliDeps } from '../../../src/cli/run.ts';
+import type { ExitCode, TerminationSignal } from '../../../src/cli/exit-codes.ts';
+import { type CliDeps, run } from '../../../src/cli/run.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 
 export interface CliResult {
@@ -31,9 +31,12 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     },
   });
   const world: CliDeps = {
-    ...{ version: '0.0.0-test', cwd: options.cwd, env: options.env ?? process.env },
+    version: '0.0.0-test',
+    cwd: options.cwd,
+    env: options.env ?? process.env,
     clock: { now: options.now ?? (() => new Date()) },
-    ...{ stdout: sink('stdout'), stderr: sink('stderr') },
+    stdout: sink('stdout'),
+    stderr: sink('stderr'),
     onResult: ({ schema, data: nouns }) => schema && assertMatchesSchema(schema, nouns),
     onSignal: (end) => {
       options.onStart?.(end);

@@ -36,12 +36,17 @@ export async function worldOnAws() {
   const before = { ...process.env };
   Object.assign(process.env, {
     // For every other service too: nothing is asked for outside of this test.
-    ...{ AWS_ENDPOINT_URL: database.origin, AWS_ENDPOINT_URL_RDS: database.origin },
-    ...{ AWS_ENDPOINT_URL_SFN: fake.endpoint, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+    AWS_ENDPOINT_URL: database.origin,
+    AWS_ENDPOINT_URL_RDS: database.origin,
+    AWS_ENDPOINT_URL_SFN: fake.endpoint,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_EC2_METADATA_DISABLED: 'true',
   });
   return {
-    ...{ fake, cwd, world },
+    fake,
+    cwd,
+    world,
     [Symbol.asyncDispose]: async () => {
       process.env = before;
       await fake[Symbol.asyncDispose]();

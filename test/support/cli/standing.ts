@@ -37,7 +37,9 @@ export async function filesOf(folder: string): Promise<string[]> {
 export function expectFailure(said: Said, status: number, name: string): void {
   const { ok, error } = said.json;
   expect({ status: said.status, ok, name: error?.name, said: error?.message }).toEqual({
-    ...{ status, ok: false, name },
+    status,
+    ok: false,
+    name,
     said: expect.stringMatching(/\w/),
   });
   expect(error?.remedy).toMatch(/\w/);

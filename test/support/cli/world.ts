@@ -95,7 +95,15 @@ nodes:
   const start = (args: readonly string[], more: Readonly<Record<string, string>> = {}) =>
     spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: folder, env: { ...process.env, ...env, ...more } });
   return {
-    ...{ folder, network, oauth, validator, secret: client.clientSecret, env, yaml, start, stop },
+    folder,
+    network,
+    oauth,
+    validator,
+    secret: client.clientSecret,
+    env,
+    yaml,
+    start,
+    stop,
     run: (args, more) => ended(start(args, more)),
     config: async (name, text) => {
       await writeFile(join(folder, name), text);
@@ -105,7 +113,8 @@ nodes:
 }
 
 export async function ended(child: ChildProcess): Promise<Said> {
-  let [stdout, stderr] = ['', ''];
+  let stdout = '';
+  let stderr = '';
   child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     stdout += text;
   });

@@ -16,7 +16,7 @@ import type { Execution } from '../../../src/core/executions.ts';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep, type LocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readNewestDrill } from '../../../src/vault/sets/drills.ts';
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
@@ -76,9 +76,18 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     },
   };
   const ports = {
-    ...{ vault, clock, copies, reader, place: PLACE, signer: keys.signer, protocolNamed: () => protocol },
-    ...{ janitor: createDrillJanitor(client, 'toy-net', clock), everyDays, publicKeyPem },
-    ...{ decrypts: decrypt !== undefined, ...(decrypt && { decrypt }) },
+    vault,
+    clock,
+    copies,
+    reader,
+    place: PLACE,
+    signer: keys.signer,
+    protocolNamed: () => protocol,
+    janitor: createDrillJanitor(client, 'toy-net', clock),
+    everyDays,
+    publicKeyPem,
+    decrypts: decrypt !== undefined,
+    ...(decrypt && { decrypt }),
     executions: {
       listRunning: async () => [...executions].flatMap(([id, { status }]) => (status === 'running' ? [id] : [])),
       describe: async (id: string) => executions.get(id),
@@ -116,11 +125,21 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
   }
   const running = (id: string, node: string): void =>
     void executions.set(id, {
-      ...{ id, status: 'running', startedAt: now(), output: undefined },
+      id,
+      status: 'running',
+      startedAt: now(),
+      output: undefined,
       input: { asked: { node, by: 'schedule' } },
     });
   return {
-    ...{ here, vault, heights, steps, reads, running, now, passwords },
+    here,
+    vault,
+    heights,
+    steps,
+    reads,
+    running,
+    now,
+    passwords,
     days: (count: number) => void (time += count * DAY),
     seal: (slot: string) => seal(slot, { here, vault, now, kmsKey: KEY }),
     /** All that exists in RDS besides the node's own databases. */

@@ -23,7 +23,8 @@ export async function deployedApp(
   yaml: string,
   context: Readonly<Record<string, string>> = {},
 ): Promise<DeployedApp> {
-  const [config, outputs] = [join(home, 'ledgerhold.yaml'), join(home, 'outputs.json')];
+  const config = join(home, 'ledgerhold.yaml');
+  const outputs = join(home, 'outputs.json');
   await writeFile(config, yaml);
   const given = Object.entries({ config, ...context }).flatMap(([key, value]) => ['--context', `${key}=${value}`]);
   const always = ['--no-notices', '--no-color', '--output', join(home, 'cdk.out'), ...given];
@@ -76,7 +77,8 @@ export interface Ended {
 
 /** One execution by the deployed ARN, from its start to its end. */
 export async function execute(sfn: SFNClient, stateMachineArn: string, input: unknown): Promise<Ended> {
-  const [name, text] = [randomUUID(), JSON.stringify(input)];
+  const name = randomUUID();
+  const text = JSON.stringify(input);
   const started = await sfn.send(new StartExecutionCommand({ stateMachineArn, name, input: text }));
   const end = async (): Promise<Ended | undefined> => {
     const {

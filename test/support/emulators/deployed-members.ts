@@ -5,14 +5,14 @@ import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import {
   getChainMachineName,
   getDeliveryMachineName,
-  parseExecutionMember,
   getMemberMachineName,
+  parseExecutionMember,
 } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import type { MemberAction } from '../../../src/core/members/members.ts';
 import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { updateMember, readMember } from '../../../src/vault/members/members.ts';
+import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { aboutAws, changeSchedule, schedulesOf } from '../alarms/watched-network.ts';
 import { branch } from '../chain/toy-network.ts';
@@ -51,7 +51,8 @@ export async function deployMembers(python: string) {
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--all', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
-  const [sfn, iam] = [new SFNClient(ministack.connection), new IAMClient(ministack.connection)];
+  const sfn = new SFNClient(ministack.connection);
+  const iam = new IAMClient(ministack.connection);
   const [bucket = '', prefix = ''] = (await app.output('Vault')).replace('s3://', '').split('/');
   const vault = createS3Vault({ client: s3, bucket, prefix });
   const arn = (name: string) => buildStateMachineArn({ account: ACCOUNT, region: REGION }, name);
@@ -64,7 +65,11 @@ export async function deployMembers(python: string) {
     (await Array.fromAsync(of.list(sealed))).map(({ key }) => key).filter((key) => key.endsWith('.json'));
   let head = 9;
   return {
-    ...{ ministack, app, vault, share, act },
+    ministack,
+    app,
+    vault,
+    share,
+    act,
     /** A bucket with the policy that the product prints, or none; registered, and wanted to be filled. Nobody has looked at it. */
     join: async (member: string, { policy = true } = {}): Promise<void> => {
       const Bucket = `${member}-files`;
@@ -89,7 +94,11 @@ export async function deployMembers(python: string) {
     /** One execution of the state machine that the hourly schedule starts, and of those of the members that it starts. */
     deliver: async (): Promise<Ended> => {
       const ended = await execute(sfn, arn(getDeliveryMachineName(NETWORK)), {});
-      await soon(async () => ((await running(sfn, arn(getMemberMachineName(NETWORK)))) ? undefined : true), 'an end', 200);
+      await soon(
+        async () => ((await running(sfn, arn(getMemberMachineName(NETWORK)))) ? undefined : true),
+        'an end',
+        200,
+      );
       return ended;
     },
     /** The newest delivery to one member. */

@@ -35,8 +35,14 @@ const components = ['participant', 'mediator'].map((name) => ({ component: name,
 /** The input of a run of the one node that is deployed. */
 export const runAt = (slot: string) =>
   RunRequest.parse({
-    ...{ network: 'acme', node: 'synchronizer-1', protocol: 'canton', components, slot },
-    ...{ reason: 'schedule', pollSeconds: 1, maxSpreadSeconds: 3600 },
+    network: 'acme',
+    node: 'synchronizer-1',
+    protocol: 'canton',
+    components,
+    slot,
+    reason: 'schedule',
+    pollSeconds: 1,
+    maxSpreadSeconds: 3600,
   });
 
 /** A network of two ordered databases, deployed from its config to an emulator of its own. */
@@ -67,12 +73,20 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
   await app.cdk('deploy', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
   const { connection } = ministack;
-  const [sfn, kms, rds] = [new SFNClient(connection), new KMSClient(connection), new RDSClient(connection)];
+  const sfn = new SFNClient(connection);
+  const kms = new KMSClient(connection);
+  const rds = new RDSClient(connection);
   for (const name of ['acme-participant', 'acme-mediator']) await createDatabase(rds, name);
   const [bucket = '', prefix = ''] = (await app.output('Vault')).replace('s3://', '').split('/');
-  const [backup, retention] = [await app.output('BackupArn'), await app.output('RetentionArn')];
+  const backup = await app.output('BackupArn');
+  const retention = await app.output('RetentionArn');
   return {
-    ...{ ministack, app, bucket, s3, kms, rds },
+    ministack,
+    app,
+    bucket,
+    s3,
+    kms,
+    rds,
     vault: createS3Vault({ client: s3, bucket, prefix }),
     run: (input) => execute(sfn, backup, input),
     retain: () => execute(sfn, retention, {}),
@@ -86,7 +100,12 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
 export const createDatabase = (rds: RDSClient, DBInstanceIdentifier: string) =>
   rds.send(
     new CreateDBInstanceCommand({
-      ...{ DBInstanceIdentifier, DBInstanceClass: 'db.t4g.micro', AllocatedStorage: 20, StorageEncrypted: true },
-      ...{ Engine: 'postgres', MasterUsername: 'canton', MasterUserPassword: 'a-password-of-this-test' },
+      DBInstanceIdentifier,
+      DBInstanceClass: 'db.t4g.micro',
+      AllocatedStorage: 20,
+      StorageEncrypted: true,
+      Engine: 'postgres',
+      MasterUsername: 'canton',
+      MasterUserPassword: 'a-password-of-this-test',
     }),
   );

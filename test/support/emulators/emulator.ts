@@ -62,7 +62,8 @@ export async function startEmulator({ python, args, env, ready }: EmulatorProps)
     },
   });
   const emulator = {
-    ...{ port, home },
+    port,
+    home,
     log: () => readFile(log, 'utf8').catch(() => ''),
     stop: async () => {
       await end(server);

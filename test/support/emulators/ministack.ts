@@ -56,7 +56,8 @@ export async function startMinistack(python: string, { enforced = false } = {}):
     ...(enforced ? { AWS_CA_BUNDLE: trust, NODE_EXTRA_CA_CERTS: trust } : {}),
   };
   const connection = {
-    ...{ endpoint, region: REGION },
+    endpoint,
+    region: REGION,
     credentials: { accessKeyId: ACCOUNT, secretAccessKey: credentials.AWS_SECRET_ACCESS_KEY },
     requestHandler: enforced ? { httpsAgent: new Agent({ ca: await readFile(trust), keepAlive: true }) } : {},
   };
@@ -65,13 +66,29 @@ export async function startMinistack(python: string, { enforced = false } = {}):
 
 /** For loopback, of an hour: made anew each time, so that no other process trusts it. */
 function certificate(home: string): Record<string, string> {
-  const [key, cert] = [join(home, 'tls.key'), join(home, 'tls.crt')];
+  const key = join(home, 'tls.key');
+  const cert = join(home, 'tls.crt');
   const names = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
   execFileSync(
     'openssl',
     [
-      ...['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '1'],
-      ...['-subj', '/CN=127.0.0.1', '-addext', names, '-keyout', key, '-out', cert],
+      'req',
+      '-x509',
+      '-newkey',
+      'ec',
+      '-pkeyopt',
+      'ec_paramgen_curve:P-256',
+      '-nodes',
+      '-days',
+      '1',
+      '-subj',
+      '/CN=127.0.0.1',
+      '-addext',
+      names,
+      '-keyout',
+      key,
+      '-out',
+      cert,
     ],
     { stdio: 'ignore' },
   );

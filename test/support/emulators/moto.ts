@@ -41,7 +41,8 @@ export async function startMoto(python: string, names: readonly string[]): Promi
     ready: async (port) => (await fetch(`http://127.0.0.1:${port}/moto-api/`)).ok,
   });
   const connection = {
-    ...{ endpoint: `http://127.0.0.1:${emulator.port}`, region: 'us-east-1' },
+    endpoint: `http://127.0.0.1:${emulator.port}`,
+    region: 'us-east-1',
     credentials: { accessKeyId: 'any', secretAccessKey: 'any' },
   };
   const sfn = new SFNClient(connection);
@@ -55,7 +56,8 @@ export async function startMoto(python: string, names: readonly string[]): Promi
     throw error;
   });
   return {
-    ...{ sfn, connection },
+    sfn,
+    connection,
     create: async (name, machine) => {
       const definition = JSON.stringify(machine).replaceAll(/\$\{(\w+)\}/g, (_, step) => arns.get(step) ?? '');
       const made = await sfn.send(new CreateStateMachineCommand({ name, definition, roleArn: ROLE }));
@@ -70,7 +72,8 @@ export async function startMoto(python: string, names: readonly string[]): Promi
 
 /** ARNs by name. Moto wants a role for each that exists. */
 async function createFunctions(connection: LambdaClientConfig, names: readonly string[]): Promise<Map<string, string>> {
-  const [lambda, iam] = [new LambdaClient(connection), new IAMClient(connection)];
+  const lambda = new LambdaClient(connection);
+  const iam = new IAMClient(connection);
   await iam.send(new CreateRoleCommand({ RoleName: 'any', AssumeRolePolicyDocument: '{}' }));
   const arns = new Map<string, string>();
   for (const FunctionName of names) {

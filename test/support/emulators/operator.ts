@@ -35,7 +35,8 @@ export async function removeStacks({ env }: Ministack, app: DeployedApp, names: 
 
 /** CloudFormation does this on AWS. The emulator's leaves out a bucket's encryption. */
 export async function encryptBucket({ connection }: Ministack, Bucket: string, alias: string): Promise<void> {
-  const [kms, s3] = [new KMSClient(connection), new S3Client({ ...connection, forcePathStyle: true })];
+  const kms = new KMSClient(connection);
+  const s3 = new S3Client({ ...connection, forcePathStyle: true });
   const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: alias }));
   const byDefault = { SSEAlgorithm: 'aws:kms', KMSMasterKeyID: KeyMetadata?.Arn } as const;
   const Rules = [{ ApplyServerSideEncryptionByDefault: byDefault }];

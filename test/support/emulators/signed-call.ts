@@ -38,7 +38,11 @@ export async function signedCall(
   const [place = '', search = ''] = path.split('?');
   const text = body === undefined ? '' : JSON.stringify(body);
   const unsigned = {
-    ...{ method, protocol: 'https:', hostname, port: Number(port), path: `${pathname}${place}` },
+    method,
+    protocol: 'https:',
+    hostname,
+    port: Number(port),
+    path: `${pathname}${place}`,
     query: Object.fromEntries(new URLSearchParams(search)),
     headers: { host: `${hostname}:${port}`, 'content-type': 'application/json' },
     body: text,

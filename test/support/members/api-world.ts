@@ -17,7 +17,9 @@ export function apiWorld() {
   const failures: unknown[] = [];
   const started: string[] = [];
   const ports: ApiPorts = {
-    ...{ vault, clock: { now: () => new Date(now) }, network: NetworkName.parse('acme') },
+    vault,
+    clock: { now: () => new Date(now) },
+    network: NetworkName.parse('acme'),
     deliveries: {
       start: async (name) => {
         started.push(name);
@@ -25,13 +27,17 @@ export function apiWorld() {
       },
     },
     journal: { note: () => {}, failure: (_what, _about, error) => failures.push(error) },
-    ...{ operator: OPERATOR.account, vaultBucket: 'acme-vault' },
+    operator: OPERATOR.account,
+    vaultBucket: 'acme-vault',
     members: { [MemberId.parse('bank-a')]: BANK_A.account, [MemberId.parse('bank-b')]: BANK_B.account },
     downloads: { createDownloadUrl: async (key, seconds) => `https://vault.invalid/${key}?for=${seconds}` },
     chains: { consortium: { enabled: false, timesADay: 4 } },
   };
   return {
-    ...{ vault, ports, failures, started },
+    vault,
+    ports,
+    failures,
+    started,
     later: (seconds: number) => {
       now += seconds * 1000;
     },

@@ -1,4 +1,4 @@
-import { type S3DestinationOptions, createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createS3Destination, type S3DestinationOptions } from '../../../src/aws/members/s3-destination.ts';
 import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -37,7 +37,11 @@ export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}
   const waits: number[] = [];
   const wait = async (milliseconds: number) => void waits.push(milliseconds);
   const options: S3DestinationOptions = {
-    ...{ client, bucket: 'bank-a', account: OWNER, region: 'eu-central-1', prefix: PREFIX },
+    client,
+    bucket: 'bank-a',
+    account: OWNER,
+    region: 'eu-central-1',
+    prefix: PREFIX,
     pace: { wait, random: () => 1 },
     ...more,
   };
@@ -46,7 +50,12 @@ export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}
   const lay = (key: string, body: Uint8Array, extra: { sha256?: string; claims?: number } = {}) =>
     void fake.memory.objects.set(key, { body: Buffer.from(body), metadata: {}, modified: NOW, ...extra });
   return {
-    ...{ fake, options, source, clock, waits, lay },
+    fake,
+    options,
+    source,
+    clock,
+    waits,
+    lay,
     streaming: createS3Destination(options, clock),
     copying: createS3Destination({ ...options, source }, clock),
     held: (key: string): Buffer | undefined => fake.memory.objects.get(PREFIX + key)?.body,

@@ -13,7 +13,7 @@ import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getSignatureKey } from '../../../src/vault/layout.ts';
 import { type DeliverBounds, type DeliveryEnd, deliver } from '../../../src/vault/members/deliver.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Doom, MortalVault } from '../../fakes/mortal-vault.ts';
 import type { Numbers } from '../numbers.ts';
@@ -82,7 +82,10 @@ export class DeliveryModel {
   /** Bytes as they were sealed, while the vault's own are damaged. */
   readonly sealed = new Map<string, Uint8Array>();
   readonly registry = {
-    ...{ vault: this.vault, clock: this.time.clock, network: NetworkName.parse('acme'), by: 'a model' },
+    vault: this.vault,
+    clock: this.time.clock,
+    network: NetworkName.parse('acme'),
+    by: 'a model',
   };
   /** What happens once so many objects were put. */
   readonly middle = new Map<number, () => Promise<unknown>>();
@@ -206,7 +209,8 @@ export class DeliveryModel {
   #destination(process: Process, member: Member): Destination {
     const place = this.placeAt(pathOf(member));
     return {
-      ...{ url: `${place.path}/ledgerhold/acme/${member.member}`, check: async () => (place.stolen ? [hijacked] : []) },
+      url: `${place.path}/ledgerhold/acme/${member.member}`,
+      check: async () => (place.stolen ? [hijacked] : []),
       put: (item, body, signal) => this.#put(process, member, place, { item, body, signal }),
     };
   }

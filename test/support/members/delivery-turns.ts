@@ -31,7 +31,9 @@ export function deployedDelivery() {
     deliverMember(
       { member: MemberId.parse(member) },
       {
-        ...{ ...ports, signer: unprovenSigner, timeBudgetMs: milliseconds },
+        ...ports,
+        signer: unprovenSigner,
+        timeBudgetMs: milliseconds,
         destinationOf: ({ member: id }) => world.storeOf(id),
       },
     );

@@ -1,10 +1,10 @@
 import type { Member } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { type DeliverPorts, type DeliverOptions, deliver } from '../../../src/vault/members/deliver.ts';
+import { type DeliverOptions, type DeliverPorts, deliver } from '../../../src/vault/members/deliver.ts';
 import { readDeliveryReceipts } from '../../../src/vault/members/deliveries.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { readBackMember, type ReadBounds } from '../../../src/vault/members/read-back-member.ts';
 import { machineTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { type ReadBounds, readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';
@@ -76,7 +76,17 @@ export function deliveryWorld() {
     return Object.fromEntries(ends.map((end) => [end.member, end]));
   };
   return {
-    ...{ vault, history, second, storeOf, act, register, join, run, registry, destinationOf, boundedBy },
+    vault,
+    history,
+    second,
+    storeOf,
+    act,
+    register,
+    join,
+    run,
+    registry,
+    destinationOf,
+    boundedBy,
     /** A turn of reading back. */
     readBack: async (member: string, bounds: ReadBounds = { bytes: 1e9 }) => {
       const found = await readMember(vault, member);

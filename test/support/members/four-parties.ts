@@ -60,15 +60,23 @@ export async function fourParties(binary: string) {
   const vaultOf = ({ client, bucket, account }: Party, prefix: string): Vault =>
     createS3Vault({ client, bucket, account, prefix });
   return {
-    ...{ us, members, ours },
+    us,
+    members,
+    ours,
     vault: createS3Vault(source),
     /** What lies at a member, as the member sees it. */
     share: (member: MemberName) => vaultOf(members[member], getMemberPrefix('acme', member)),
     destination: (member: MemberName, { copies, otherServer = true }: Kind, of: Partial<Party> = {}): Destination =>
       createS3Destination(
         {
-          ...{ client: ours, account: MEMBERS[member], bucket: members[member].bucket, region: server.region, ...of },
-          ...{ prefix: getMemberPrefix('acme', member), otherServer, ...(copies && { source }) },
+          client: ours,
+          account: MEMBERS[member],
+          bucket: members[member].bucket,
+          region: server.region,
+          ...of,
+          prefix: getMemberPrefix('acme', member),
+          otherServer,
+          ...(copies && { source }),
         },
         { now: () => new Date() },
       ),

@@ -39,7 +39,9 @@ export const memberIam =
           },
         },
         identityPolicies: [{ name: 'everything', policy: EVERYTHING }],
-        ...{ serviceControlPolicies: [], resourceControlPolicies: [], resourcePolicy: told(policy) },
+        serviceControlPolicies: [],
+        resourceControlPolicies: [],
+        resourcePolicy: told(policy),
       },
       {},
     );

@@ -129,8 +129,13 @@ export class MembersOnS3 implements AsyncDisposable {
     const source = { client: this.#ours, bucket: vaultBucket, prefix: NETWORK, account: US };
     const destination = createS3Destination(
       {
-        ...{ client: this.#ours, bucket, account: accountOf(id), region: this.#server.region, pace },
-        ...{ prefix: getMemberPrefix(NETWORK, id), otherServer: true },
+        client: this.#ours,
+        bucket,
+        account: accountOf(id),
+        region: this.#server.region,
+        pace,
+        prefix: getMemberPrefix(NETWORK, id),
+        otherServer: true,
         ...(way === 'copies' && { source }),
         ...(way === 'parts' && { partsFrom: 1 }),
       },
@@ -183,7 +188,9 @@ const everything = (bucket: string, ...accounts: string[]): string =>
     Version: '2012-10-17',
     Statement: [
       {
-        ...{ Effect: 'Allow', Principal: { AWS: accounts }, Action: 's3:*' },
+        Effect: 'Allow',
+        Principal: { AWS: accounts },
+        Action: 's3:*',
         Resource: [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`],
       },
     ],

@@ -73,7 +73,8 @@ export function fromTerraform(text: string): MemberSide {
     const policy = blocks[`resource.${type}.ledgerhold`]?.attributes['policy'] as string | undefined;
     return policy === undefined ? undefined : (JSON.parse(policy) as PolicyDocument);
   };
-  const [bucketPolicy, keyPolicy] = [policyOf('aws_s3_bucket_policy'), policyOf('aws_kms_key')];
+  const bucketPolicy = policyOf('aws_s3_bucket_policy');
+  const keyPolicy = policyOf('aws_kms_key');
   if (bucketPolicy === undefined) throw new Error('the module has no policy of a bucket');
   return { bucketPolicy, ...(keyPolicy && { keyPolicy }) };
 }

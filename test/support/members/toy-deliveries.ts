@@ -81,30 +81,49 @@ export class ToyHistory {
         await vault.writeOnce(getChainFileKey(node, name), only());
         const ref = { number: block, hash: hashOf(`block ${block}`), parentHash: hashOf(`block ${block - 1}`) };
         const record = {
-          ...{ format: 'ledgerhold/chain-record/1', ...common, start: ref, end: ref, transactions: 0, rules: {} },
+          format: 'ledgerhold/chain-record/1',
+          ...common,
+          start: ref,
+          end: ref,
+          transactions: 0,
+          rules: {},
           file: { name, size: body.length, sha256: sha256(body), compression: 'none', blockBytes: body.length },
-          ...{ client: 'toy', exportedAt: at, evidence },
+          client: 'toy',
+          exportedAt: at,
+          evidence,
         } as ChainRecord;
-        return { key: getRecordKey(node, name), sha256: (await putDocument(vault, getRecordKey(node, name), record)).sha256 };
+        return {
+          key: getRecordKey(node, name),
+          sha256: (await putDocument(vault, getRecordKey(node, name), record)).sha256,
+        };
       }),
     );
     const agreement = getAgreementKey({ node, slot, fence: 1 });
     const agreed = await putDocument(vault, agreement, {
-      ...{
-        format: 'ledgerhold/chain-agreement/1',
-        ...common,
-        fence: 1,
-        after: this.#seq - 1,
-        base: null,
-        orphaned: [],
-      },
+      format: 'ledgerhold/chain-agreement/1',
+      ...common,
+      fence: 1,
+      after: this.#seq - 1,
+      base: null,
+      orphaned: [],
       evidence,
     });
     if (this.endorser !== undefined) await endorseKey(vault, this.endorser, await this.signer.publicKeyPem());
     const manifest = {
-      ...{ format: 'ledgerhold/chain-manifest/1', network: 'acme', node, protocol: 'ethereum', seq: this.#seq },
-      ...{ previous: this.#previous, slot, fence: 1, reason: 'manual', sealedAt: at },
-      ...{ agreement: { key: agreement, sha256: agreed.sha256 }, records, orphaned, head: end },
+      format: 'ledgerhold/chain-manifest/1',
+      network: 'acme',
+      node,
+      protocol: 'ethereum',
+      seq: this.#seq,
+      previous: this.#previous,
+      slot,
+      fence: 1,
+      reason: 'manual',
+      sealedAt: at,
+      agreement: { key: agreement, sha256: agreed.sha256 },
+      records,
+      orphaned,
+      head: end,
       signer: await publishKey(vault, this.signer),
     } as unknown as ChainManifest;
     this.#newest = records.at(-1) ?? this.#newest;

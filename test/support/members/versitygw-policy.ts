@@ -1,5 +1,5 @@
 import type { Statement } from '../../../src/core/members/bucket-policy.ts';
-import { buildBucketArn, type MemberAccess, buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
+import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '../../../src/core/members/policy.ts';
 
 /**
  * The product's policy for a member's bucket, as far as versitygw knows its words. Its principals are access keys, which

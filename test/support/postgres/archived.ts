@@ -61,19 +61,21 @@ export async function backrestRepository(): Promise<BackrestRepository> {
   return {
     environment,
     settings: {
-      ...{
-        wal_level: 'replica',
-        max_wal_senders: '2',
-        synchronous_commit: 'on',
-        archive_mode: 'on',
-        archive_timeout: '1',
-      },
+      wal_level: 'replica',
+      max_wal_senders: '2',
+      synchronous_commit: 'on',
+      archive_mode: 'on',
+      archive_timeout: '1',
       // The command runs in the data folder. Until the server has its name, PostgreSQL tries again.
       archive_command: `PGBACKREST_CONFIG=${config} pgbackrest --stanza="$(cat ../stanza)" archive-push %p`,
     },
     archive: async (servers) => {
       const sections = [...servers].flatMap(([name, { socketDir, port }]) => [
-        ...['', `[${name}]`, `pg1-path=${join(socketDir, 'data')}`, `pg1-socket-path=${socketDir}`, `pg1-port=${port}`],
+        '',
+        `[${name}]`,
+        `pg1-path=${join(socketDir, 'data')}`,
+        `pg1-socket-path=${socketDir}`,
+        `pg1-port=${port}`,
         'pg1-user=postgres',
       ]);
       await writeFile(config, ['[global]', ...global, ...more, ...sections, ''].join('\n'), { mode: 0o644 });

@@ -159,7 +159,13 @@ export const schemaLines = (dump: string): string[] =>
 
 /** What an ordinary owner's restore leaves out of it. */
 export const LEFT_OUT_BY_NODE: readonly LeftOut['what'][] = [
-  ...['EXTENSION pg_stat_statements', 'CAST (text AS bytea)', 'VIEW public.slow', 'the tablespace fast of one object'],
-  ...['PUBLICATION everything', 'EVENT TRIGGER noticed', "the database's setting log_statement"],
-  ...['audit as the owner of one object', 'postgres as the owner of one object'],
+  'EXTENSION pg_stat_statements',
+  'CAST (text AS bytea)',
+  'VIEW public.slow',
+  'the tablespace fast of one object',
+  'PUBLICATION everything',
+  'EVENT TRIGGER noticed',
+  "the database's setting log_statement",
+  'audit as the owner of one object',
+  'postgres as the owner of one object',
 ];

@@ -32,7 +32,7 @@ export function lostNetwork(seed: number): LostNetwork {
   const random = numbers(seed);
   const world: World = { random, members: membersOf(random), clock: 1, replaced: [] };
   for (let step = 10 + random.below(40); step > 0; step -= 1) {
-    const [at] = [random.next()];
+    const at = random.next();
     if (at < 0.7) work(world);
     else if (at < 0.9) capture(world, random.one(world.members).node);
     else if (at < 0.95) restore(world, random.one(world.members));
@@ -54,7 +54,12 @@ function membersOf(random: Numbers): Member[] {
   const sequencers = Array.from({ length: 1 + random.below(2) }, (_, n) => `sync-${n + 1}`);
   const nodes = Array.from({ length: 1 + random.below(2) }, (_, n) => `node-${n + 1}`);
   const member = (node: string, role: Member['role'], reads: readonly string[], scopes: readonly string[]): Member => ({
-    ...{ id: `${node}/${role}`, node, role, reads, sets: [], restored: [] },
+    id: `${node}/${role}`,
+    node,
+    role,
+    reads,
+    sets: [],
+    restored: [],
     events: Object.fromEntries(scopes.map((scope) => [scope, [0]])),
   });
   return [
@@ -90,7 +95,8 @@ function work(world: World): void {
   }
   const source = named(world, random.one(member.reads));
   const scope = member.role === 'app' ? 'ledger' : source.node;
-  const [there, here] = [source.events[scope] ?? [], member.events[scope] ?? []];
+  const there = source.events[scope] ?? [];
+  const here = member.events[scope] ?? [];
   const events = there.slice(0, here.length + random.below(there.length - here.length + 1));
   const ledger = member.events['ledger'] ?? [];
   const grown = member.role === 'app' ? {} : { ledger: [...ledger, ...events.slice(here.length).map(() => id(world))] };
@@ -172,7 +178,8 @@ function undo(world: World): void {
 function isPrefix(reader: Pick<Member, 'role'>, events: Events, source: Events): boolean {
   const scopes = reader.role === 'app' ? ['ledger'] : Object.keys(events).filter((scope) => scope !== 'ledger');
   return scopes.every((scope) => {
-    const [mine, theirs] = [events[scope] ?? [], source[scope]];
+    const mine = events[scope] ?? [];
+    const theirs = source[scope];
     return theirs === undefined || theirs[mine.length - 1] === mine.at(-1);
   });
 }
@@ -197,8 +204,10 @@ function afterLoss({ random, members, clock }: World): LostNetwork {
   return {
     parts,
     agree: ([one, state], [other, otherState]) => {
-      const [a, b] = [known[one], known[other]];
-      const [mine, theirs] = [a?.states[state]?.events ?? {}, b?.states[otherState]?.events ?? {}];
+      const a = known[one];
+      const b = known[other];
+      const mine = a?.states[state]?.events ?? {};
+      const theirs = b?.states[otherState]?.events ?? {};
       if (a?.member.reads.includes(b?.member.id ?? '') === true) return isPrefix(a.member, mine, theirs);
       if (b?.member.reads.includes(a?.member.id ?? '') === true) return isPrefix(b.member, theirs, mine);
       return true;

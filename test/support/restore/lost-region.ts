@@ -4,7 +4,7 @@ import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
 import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
-import { recordCopy, readPendingCopy } from '../../../src/vault/copies/pending-copy.ts';
+import { readPendingCopy, recordCopy } from '../../../src/vault/copies/pending-copy.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { type RdsNetwork, rdsNetwork } from './rds-network.ts';
@@ -18,7 +18,8 @@ export async function networkWithSecond() {
   const there = fakeRds({ now: () => new Date(clock.now), ...THERE });
   there.world.elsewhere.push(rds.world);
   const server = await there.serve();
-  const [vault, second] = [createFolderVault(join(folder, 'vault')), createFolderVault(join(folder, 'second'))];
+  const vault = createFolderVault(join(folder, 'vault'));
+  const second = createFolderVault(join(folder, 'second'));
   const key = `arn:aws:kms:${THERE.region}:${THERE.account}:alias/ledgerhold-acme_Second`;
   const copier = createRdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
   const copySnapshots = async (): Promise<void> => {
@@ -35,7 +36,9 @@ export async function networkWithSecond() {
     }
   };
   return {
-    ...{ network, there, copySnapshots },
+    network,
+    there,
+    copySnapshots,
     copyFiles: () => copyVault(vault, second),
     /** The first Region does not answer any more, and the config names the second one. `more`: lines to add. */
     lose: async (more = ''): Promise<void> => {

@@ -61,11 +61,16 @@ export async function rdsNetwork(url?: (component: string) => string): Promise<R
   const before = { ...process.env };
   for (const component of Object.values(NODES).flat()) process.env[component.toUpperCase()] = url?.(component);
   Object.assign(process.env, {
-    ...{ AWS_ENDPOINT_URL_RDS: server.origin, AWS_REGION: 'eu-central-1', AWS_EC2_METADATA_DISABLED: 'true' },
-    ...{ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
+    AWS_ENDPOINT_URL_RDS: server.origin,
+    AWS_REGION: 'eu-central-1',
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
   });
   return {
-    ...{ folder, rds, clock },
+    folder,
+    rds,
+    clock,
     backup: async (node, at) => {
       const now = () => new Date(at);
       const components = NODES[node].map((each) => ({ component: ComponentName.parse(each), role: each }));

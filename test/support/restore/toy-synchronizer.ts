@@ -95,7 +95,8 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
     await disconnect();
     for (const server of servers.values()) await server.stop();
   };
-  let [isOn, ingested] = [false, 0];
+  let isOn = false;
+  let ingested = 0;
   let work = Promise.resolve();
   const loop = async () => {
     for (; isOn; ingested += 1) await oneStep(ask);
@@ -116,7 +117,9 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
     await disconnect();
   };
   return {
-    ...{ url, server, move: (role, to) => void moved.set(role, to) },
+    url,
+    server,
+    move: (role, to) => void moved.set(role, to),
     start: () => {
       isOn = true;
       work = loop();

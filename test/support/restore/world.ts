@@ -40,7 +40,8 @@ export async function restoreWorld(): Promise<RestoreWorld> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   const network = await demoNetwork();
   const vault = createFolderVault(join(folder, 'vault'));
-  const [keys, { identity, recipient }] = [newKeys(), await generateAgeIdentity()];
+  const keys = newKeys();
+  const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(folder, 'public-key.pem'), keys.publicKey);
   await writeFile(join(folder, 'identity.txt'), identity);
   const env = {
@@ -48,12 +49,23 @@ export async function restoreWorld(): Promise<RestoreWorld> {
     LEDGERHOLD_DEMO_APP_URL: network.appUrl,
     LEDGERHOLD_DEMO_PARTICIPANT_URL: network.participantUrl,
   };
-  const world = { yaml: renderDemoConfig(network, recipient), env, vault, keys, encryption: createAgeEncryption([recipient]) };
+  const world = {
+    yaml: renderDemoConfig(network, recipient),
+    env,
+    vault,
+    keys,
+    encryption: createAgeEncryption([recipient]),
+  };
   const backup = async (slot: string) => void (await backupInProcess(world, slot));
   await backup('first');
   const admin = await connectTo(network.server.url('postgres'));
   return {
-    ...{ folder, network, vault, keys, identity, backup },
+    folder,
+    network,
+    vault,
+    keys,
+    identity,
+    backup,
     target: async (name) => {
       for (const database of ['app', 'participant']) await admin.query(`CREATE DATABASE ${name}_${database}`);
       const source = (component: string): PostgresSource => ({
@@ -68,7 +80,11 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       const plan = planRestore({
         id: randomUUID(),
         createdAt: Instant.parse(new Date().toISOString()),
-        ...{ vault: vault.url, manifest, accepted: [], deployment: buildDeploymentSteps(undefined), protocol: splice },
+        vault: vault.url,
+        manifest,
+        accepted: [],
+        deployment: buildDeploymentSteps(undefined),
+        protocol: splice,
         artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
         targets: {
           identities: { how: 'for re-onboarding' },
@@ -79,7 +95,10 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       });
       const options: ApplyOptions = {
         ...prove,
-        ...{ environment: process.env, decrypt: createAgeDecryption(identity), source, clock: { now: () => new Date() } },
+        environment: process.env,
+        decrypt: createAgeDecryption(identity),
+        source,
+        clock: { now: () => new Date() },
         fencedBy: 'a test',
       };
       return { plan, options };

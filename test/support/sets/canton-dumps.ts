@@ -14,19 +14,33 @@ export function plainDump(facts: Facts): string {
     return [{ table, columns, rows: joined(answers.map((answer) => (answer?.status === 'rows' ? answer.rows : []))) }];
   });
   return [
-    ...['--', '-- PostgreSQL database dump', '--', ''],
-    ...['-- Dumped from database version 15.18', "SET client_encoding = 'UTF8';", ''],
+    '--',
+    '-- PostgreSQL database dump',
+    '--',
+    '',
+    '-- Dumped from database version 15.18',
+    "SET client_encoding = 'UTF8';",
+    '',
     ...dumped.map(({ table, columns }) => {
       const types = columns.map((name) => `    ${name} ${INTEGERS.test(name) ? 'bigint' : 'text'}`);
       return `CREATE TABLE public.${table} (\n${types.join(',\n')}\n);\n`;
     }),
     ...dumped.flatMap(({ table, columns, rows }) => [
-      ...['--', `-- Data for Name: ${table}; Type: TABLE DATA; Schema: public; Owner: node`, '--', ''],
+      '--',
+      `-- Data for Name: ${table}; Type: TABLE DATA; Schema: public; Owner: node`,
+      '--',
+      '',
       `COPY public.${table} (${columns.join(', ')}) FROM stdin;`,
       ...rows.map((row) => columns.map((name) => row[name] ?? '\\N').join('\t')),
-      ...['\\.', '', ''],
+      '\\.',
+      '',
+      '',
     ]),
-    ...['--', '-- PostgreSQL database dump complete', '--', '', ''],
+    '--',
+    '-- PostgreSQL database dump complete',
+    '--',
+    '',
+    '',
   ].join('\n');
 }
 

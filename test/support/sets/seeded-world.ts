@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { RDSClient } from '@aws-sdk/client-rds';
 import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
 import { ComponentName, type NodeName } from '../../../src/core/names.ts';
 import { AFTER_TAG, TAG } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -26,7 +26,10 @@ export const protocol: Protocol = {
   order: ORDER,
 };
 export const BEFORE: Readonly<Record<string, readonly string[]>> = {
-  ...{ app: [], wallet: [], ledger: ['app', 'wallet'], archive: ['app', 'wallet', 'ledger'] },
+  app: [],
+  wallet: [],
+  ledger: ['app', 'wallet'],
+  archive: ['app', 'wallet', 'ledger'],
 };
 
 /** A Lambda that ended between two effects: nothing of it does anything any more. */
@@ -56,7 +59,7 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
   const now = () => new Date();
   const rds = fakeRds({ now });
   const invocations = new AsyncLocalStorage<Invocation>();
-  const state = { faults: true, ...{ throttled: random.one([0, 0, 0.05, 0.3]), lost: random.one([0, 0.05, 0.2]) } };
+  const state = { faults: true, throttled: random.one([0, 0, 0.05, 0.3]), lost: random.one([0, 0.05, 0.2]) };
   const broken: string[] = [];
   for (const each of COMPONENTS) rds.addInstance(each, {}, random.chance(0.2) ? busyFor(random) : always('available'));
   rds.world.course = () => (state.faults ? courseOf(random) : availableAfter(60));

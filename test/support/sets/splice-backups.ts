@@ -7,8 +7,8 @@ import { type LocalCapture, localCaptures } from '../../../src/features/backup/c
 import { capturesOf } from '../../../src/features/backup/captures.ts';
 import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { type PreparedNode, prepareNode, buildRun } from '../../../src/features/shared/nodes.ts';
-import { isHolderDead, createHolderId } from '../../../src/local/holder.ts';
+import { buildRun, type PreparedNode, prepareNode } from '../../../src/features/shared/nodes.ts';
+import { createHolderId, isHolderDead } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { emitted } from '../workflows.ts';
@@ -36,7 +36,13 @@ export async function loadedFrom({
 }: Pick<BackupWorld, 'yaml' | 'env'>): Promise<{ loaded: LoadedConfig; prepared: PreparedNode }> {
   const secrets = { env, readFile: async () => '', secretsManager: async () => '' };
   const config = parseConfig('test.yaml', yaml);
-  const loaded: LoadedConfig = { configFile: 'test.yaml', configText: yaml, config, path: (path) => resolve(path), secrets };
+  const loaded: LoadedConfig = {
+    configFile: 'test.yaml',
+    configText: yaml,
+    config,
+    path: (path) => resolve(path),
+    secrets,
+  };
   const [node] = config.nodes;
   if (node === undefined) throw new Error('the config has no node');
   return { loaded, prepared: await prepareNode(loaded, node) };
@@ -47,7 +53,10 @@ export async function capturesFrom(world: BackupWorld) {
   const { loaded, prepared: real } = await loadedFrom(world);
   const prepared = { ...real, protocol: world.protocol ?? real.protocol };
   const captureOf = capturesOf(loaded, prepared, {
-    ...{ vault: world.vault, encryption: world.encryption, clock, env: process.env },
+    vault: world.vault,
+    encryption: world.encryption,
+    clock,
+    env: process.env,
   });
   const captures = (component: string): LocalCapture => {
     const capture = captureOf(component);
@@ -64,7 +73,10 @@ export async function capturesFrom(world: BackupWorld) {
 export async function backupInProcess(world: BackupWorld, slot: string): Promise<BackupState> {
   const { loaded, prepared, captures } = await capturesFrom(world);
   const ports = {
-    ...{ vault: world.vault, signer: world.keys.signer, clock, holderGone: isHolderDead },
+    vault: world.vault,
+    signer: world.keys.signer,
+    clock,
+    holderGone: isHolderDead,
     protocolNamed: (name: string) => world.protocol ?? getProtocol(name),
     captures: localCaptures(captures, () => {}),
   };

@@ -6,7 +6,7 @@ import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { type Instant, NodeName } from '../../../src/core/names.ts';
 import type { LogFields } from '../../../src/core/ports.ts';
-import { buildCopyOrder, type UncopiedSnapshot, SnapshotCopy } from '../../../src/core/snapshots/copies.ts';
+import { buildCopyOrder, SnapshotCopy, type UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import { parseStepOutput } from '../../../src/core/step.ts';
 import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
@@ -31,14 +31,18 @@ export const keys = newKeys();
 export function twoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
-  const [here, there] = [fakeRds({ now }), fakeRds({ now, account, region })];
+  const here = fakeRds({ now });
+  const there = fakeRds({ now, account, region });
   there.world.elsewhere.push(here.world);
   here.addInstance('db-app', { KmsKeyId: KEY });
   here.addCluster('db-ledger', { KmsKeyId: KEY });
-  const [vault, second] = [new MemoryVault(), new MemoryVault()];
+  const vault = new MemoryVault();
+  const second = new MemoryVault();
   const key = `arn:aws:kms:${region}:${account}:alias/ledgerhold-toy-net_Second`;
   const copier = createRdsCopier({
-    ...{ here: here.client({ maxAttempts: 1 }), there: there.client({ maxAttempts: 1 }), key },
+    here: here.client({ maxAttempts: 1 }),
+    there: there.client({ maxAttempts: 1 }),
+    key,
     shareWith: account === FIRST ? undefined : account,
   });
   const notes: [string, LogFields][] = [];
@@ -54,7 +58,16 @@ export function twoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
     return parseStepOutput(copySnapshots, await run({ snapshots, lookUntil }, ports));
   };
   return {
-    ...{ here, there, vault, second, keys, key, notes, failures, look, now },
+    here,
+    there,
+    vault,
+    second,
+    keys,
+    key,
+    notes,
+    failures,
+    look,
+    now,
     pass: (seconds: number) => void (time += seconds * 1000),
     seal: async (slot: string, kmsKey: string | null = KEY) => seal(slot, { here, vault, now, kmsKey }),
     shared: () => [...here.world.shared.values()].flatMap((accounts) => [...accounts]),

@@ -1,10 +1,16 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
 import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { type CopyStep, type FoundCopy, getNextCopyStep, type RdsTarget, buildRestoreTags } from '../../../src/core/restore/rds.ts';
+import {
+  buildRestoreTags,
+  type CopyStep,
+  type FoundCopy,
+  getNextCopyStep,
+  type RdsTarget,
+} from '../../../src/core/restore/rds.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 
@@ -18,8 +24,12 @@ export interface RdsPlace {
 
 /** Of a node that is called like its database. */
 const orderFor = (source: string): CaptureOrder => ({
-  ...{ network: NetworkName.parse('acme'), node: NodeName.parse(source), protocol: 'splice' },
-  ...{ slot: Slot.parse('2026-11-01T00:00:00Z'), fence: Fence.parse(1), role: 'participant' },
+  network: NetworkName.parse('acme'),
+  node: NodeName.parse(source),
+  protocol: 'splice',
+  slot: Slot.parse('2026-11-01T00:00:00Z'),
+  fence: Fence.parse(1),
+  role: 'participant',
   component: 'participant' as CaptureOrder['component'],
   prefix: 'sets/any/runs/2026-11-01T00:00:00Z/1/',
   predecessors: [{ component: 'app' as CaptureOrder['component'], end: Sha256.parse('a'.repeat(64)) }],

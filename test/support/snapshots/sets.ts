@@ -2,7 +2,7 @@ import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT, SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { putDocument } from '../../../src/vault/documents.ts';
@@ -19,8 +19,16 @@ export function referenceOf(
   const shelf = 'arn:aws:rds:eu-central-1:111111111111';
   return SnapshotReference.parse({
     format: 'ledgerhold/rds-snapshot/1',
-    ...{ network: order.network, node: order.node, slot: order.slot, fence: order.fence, component: order.component },
-    ...{ kind, id, source, engineVersion: '15.8', engine: kind === 'cluster' ? 'aurora-postgresql' : 'postgres' },
+    network: order.network,
+    node: order.node,
+    slot: order.slot,
+    fence: order.fence,
+    component: order.component,
+    kind,
+    id,
+    source,
+    engineVersion: '15.8',
+    engine: kind === 'cluster' ? 'aurora-postgresql' : 'postgres',
     arn: `${shelf}:${kind === 'cluster' ? 'cluster-snapshot' : 'snapshot'}:${id}`,
     sourceArn: `${shelf}:${kind === 'cluster' ? 'cluster' : 'db'}:${source}`,
     createdAt: Instant.parse(at.toISOString()),
@@ -28,8 +36,15 @@ export function referenceOf(
     kmsKey,
     tags: buildSnapshotTags(order, order.predecessors),
     settings: {
-      ...{ instanceClass: 'db.r6g.large', subnetGroup: 'private', parameterGroup: 'pg15-tuned', optionGroup: 'none' },
-      ...{ securityGroups: ['sg-1'], port: 5433, multiAz: true, iamAuthentication: true, deletionProtection: true },
+      instanceClass: 'db.r6g.large',
+      subnetGroup: 'private',
+      parameterGroup: 'pg15-tuned',
+      optionGroup: 'none',
+      securityGroups: ['sg-1'],
+      port: 5433,
+      multiAz: true,
+      iamAuthentication: true,
+      deletionProtection: true,
     },
   });
 }
@@ -54,10 +69,17 @@ export function snapshotCaptures(
       const size = (await vault.stat(key))?.size ?? 0;
       const at = Instant.parse(now().toISOString());
       return Captured.parse({
-        ...{ startedAt: at, endedAt: at, versions: { engine: reference.engineVersion }, notes: {} },
+        startedAt: at,
+        endedAt: at,
+        versions: { engine: reference.engineVersion },
+        notes: {},
         artifacts: [
           {
-            ...{ key, size, sha256: Sha256.parse(digest), content: SNAPSHOT_CONTENT, encodings: [] },
+            key,
+            size,
+            sha256: Sha256.parse(digest),
+            content: SNAPSHOT_CONTENT,
+            encodings: [],
             plain: { size, sha256: digest },
           },
         ],

@@ -7,7 +7,12 @@ import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history
 import { branch, grown } from '../../support/chain/toy-network.ts';
 
 const proven = async (vault: MemoryVault, { keys }: HistoryWorld) => {
-  const { status, chains } = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+  const { status, chains } = await verifyVault({
+    vault,
+    publicKeys: [keys.publicKey],
+    protocolNamed: getProtocol,
+    depth: 'bytes',
+  });
   return { status, head: chains[0]?.head?.number };
 };
 

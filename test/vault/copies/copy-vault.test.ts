@@ -42,7 +42,8 @@ async function rejection(work: Promise<unknown>): Promise<unknown> {
 
 describe('a copy of a vault', () => {
   test('has everything, is proven like its source, and is made in one go', async () => {
-    const [from, to] = [await vaultOf(3), new MemoryVault()];
+    const from = await vaultOf(3);
+    const to = new MemoryVault();
     const copied: string[] = [];
     const { objects, bytes } = await copyVault(from, to, { onObject: (key) => copied.push(key) });
     expect(to.objects).toEqual(from.objects);
@@ -54,7 +55,8 @@ describe('a copy of a vault', () => {
   });
 
   test('gets what came since, and back what was lost in it', async () => {
-    const [from, to] = [await vaultOf(1), new MemoryVault()];
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
     await copyVault(from, to);
     await backupToy({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
     to.objects.delete(artifacts(to)[0] ?? '');
@@ -63,7 +65,8 @@ describe('a copy of a vault', () => {
   });
 
   test('leaves behind what no manifest cites, such as a run under way', async () => {
-    const [from, to] = [await vaultOf(1), new MemoryVault()];
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
     const steps = toySteps({ vault: from, keys }, toyRun('under-way', { reason: 'manual' }));
     await steps.claim();
     await steps.capture();
@@ -73,7 +76,9 @@ describe('a copy of a vault', () => {
   });
 
   test('of a vault whose sets expired says so, too', async () => {
-    const [from, early, late] = [await vaultOf(3), new MemoryVault(), new MemoryVault()];
+    const from = await vaultOf(3);
+    const early = new MemoryVault();
+    const late = new MemoryVault();
     await copyVault(from, early);
     await keepLast(from, { keepLast: 1 });
     for (const to of [early, late]) {
@@ -87,7 +92,8 @@ describe('a copy of a vault', () => {
   });
 
   test('is not disturbed by retention that works at the same time', async () => {
-    const [from, to] = [await vaultOf(3), new MemoryVault()];
+    const from = await vaultOf(3);
+    const to = new MemoryVault();
     let objects = 0;
     class Busy extends MemoryVault {
       override async putOnce(key: string, body: Uint8Array): Promise<boolean> {
@@ -130,13 +136,15 @@ describe('a copy of a vault', () => {
   });
 
   test('may be made twice at the same moment', async () => {
-    const [from, to] = [await vaultOf(2), new MemoryVault()];
+    const from = await vaultOf(2);
+    const to = new MemoryVault();
     await Promise.all([copyVault(from, to), copyVault(from, to)]);
     expect(to.objects).toEqual(from.objects);
   });
 
   test('has large objects copied by whoever does that, and notes what is damaged all the same', async () => {
-    const [from, to] = [await vaultOf(1), new MemoryVault()];
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
     const asked: string[] = [];
     const [spoilt = ''] = artifacts(from);
     const copy = async (key: string, sha256: string | undefined) => {
@@ -169,7 +177,8 @@ describe('a copy of a vault', () => {
 
 describe('damage in the first vault', () => {
   test('is named and not taken over, and everything else is', async () => {
-    const [from, to] = [await vaultOf(2), new MemoryVault()];
+    const from = await vaultOf(2);
+    const to = new MemoryVault();
     const [flipped = '', , lost = ''] = artifacts(from);
     flip(from, flipped);
     from.objects.delete(lost);
@@ -183,7 +192,8 @@ describe('damage in the first vault', () => {
   test('of a manifest or its signature keeps that manifest out, and is mended by the next copy', async () => {
     const whole = await vaultOf(2);
     for (const what of [/manifests\/0+1\.json$/, /manifests\/0+2-.*\.sig$/]) {
-      const [from, to] = [new MemoryVault(), new MemoryVault()];
+      const from = new MemoryVault();
+      const to = new MemoryVault();
       for (const [key, body] of whole.objects) from.objects.set(key, body);
       const key = [...from.objects.keys()].find((each) => what.test(each)) ?? '';
       if (key.endsWith('.sig')) from.objects.delete(key);
@@ -197,7 +207,8 @@ describe('damage in the first vault', () => {
   });
 
   test('that came after the copy leaves the copy whole', async () => {
-    const [from, to] = [await vaultOf(1), new MemoryVault()];
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
     await copyVault(from, to);
     from.objects.set(artifacts(from)[0] ?? '', Buffer.from('cut'));
     await expect(copyVault(from, to)).rejects.toBeInstanceOf(CopyRefused);
@@ -207,7 +218,8 @@ describe('damage in the first vault', () => {
 
 describe('two vaults', () => {
   test('with other histories of a node are never mixed', async () => {
-    const [one, other] = [await vaultOf(1), new MemoryVault()];
+    const one = await vaultOf(1);
+    const other = new MemoryVault();
     await backupToy({ vault: other, keys: newKeys() }, 'another-history', { reason: 'manual' });
     const before = new Map(other.objects);
     await expect(copyVault(one, other)).rejects.toBeInstanceOf(CopiesDiffer);
@@ -215,7 +227,8 @@ describe('two vaults', () => {
   });
 
   test('of different networks are never mixed', async () => {
-    const [one, other] = [await vaultOf(1), new MemoryVault()];
+    const one = await vaultOf(1);
+    const other = new MemoryVault();
     await backupToy({ vault: other, keys }, 'x', {
       reason: 'manual',
       network: 'another' as never,
@@ -227,7 +240,8 @@ describe('two vaults', () => {
   });
 
   test('with other bytes under one key are told apart', async () => {
-    const [from, to] = [await vaultOf(1), new MemoryVault()];
+    const from = await vaultOf(1);
+    const to = new MemoryVault();
     const [lease = ''] = [...from.objects.keys()].filter((key) => key.startsWith('leases/'));
     await to.putOnce(lease, Buffer.from('something else'));
     await expect(copyVault(from, to)).rejects.toThrow(`${lease} is different`);

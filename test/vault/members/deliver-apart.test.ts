@@ -170,7 +170,11 @@ describe('what goes out', () => {
     );
     const previous = sha256(vault.objects.get('chain/consortium/manifests/00000001.json') ?? bytes(''));
     await putSigned(vault, unprovenSigner, 'chain/consortium/manifests/00000002.json', {
-      ...{ ...first, seq: 2, previous, records: [], agreement: { key, sha256: sha256(bytes('secret')) } },
+      ...first,
+      seq: 2,
+      previous,
+      records: [],
+      agreement: { key, sha256: sha256(bytes('secret')) },
     });
     await expect(run()).rejects.toBeInstanceOf(HistoryDamaged);
     expect(held('bank-a')).toContain('chain/consortium/manifests/00000001.json');

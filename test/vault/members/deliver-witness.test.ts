@@ -27,7 +27,9 @@ function witnessWorld() {
     return found.value;
   };
   return {
-    ...{ ...world, join, memberNow },
+    ...world,
+    join,
+    memberNow,
     take: (member: string, chainFiles: boolean) => act(member, { what: 'set', chainFiles }),
     /** What was put there since this was asked last. */
     putsOf: (member: string) => (puts.get(member) ?? []).splice(0).sort(),
@@ -115,8 +117,12 @@ describe('a member that takes no chain files', () => {
     await history.seal(...bodies('a', 30));
     await join('bank-a');
     for (const [chainFiles, objects] of [
-      ...[[true, 9] as const, [false, 9] as const, [true, 4] as const, [false, 1000] as const],
-      ...[[true, 7] as const, [false, 8] as const],
+      [true, 9] as const,
+      [false, 9] as const,
+      [true, 4] as const,
+      [false, 1000] as const,
+      [true, 7] as const,
+      [false, 8] as const,
     ]) {
       await take('bank-a', chainFiles);
       await run({ objects });

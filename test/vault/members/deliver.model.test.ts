@@ -233,7 +233,8 @@ class Run {
     // Every third run: a delivery that has nothing to do costs as much as one that has, and so does a proof.
     if (this.model.puts % 3 !== 0) return;
     model.broken.push(...(await provenLaws(model)));
-    const [puts, keys] = [model.puts, model.vault.objects.size];
+    const puts = model.puts;
+    const keys = model.vault.objects.size;
     await model.time.drive(model.deliver());
     if (model.puts !== puts || model.vault.objects.size !== keys) model.broken.push('a rerun did something');
   }
@@ -262,7 +263,9 @@ describe('delivery to ten members, of which some fail at any moment', () => {
     for (const seed of seeds) {
       const { model, did } = await runOf(seed);
       expect({ seed, did: model.broken.length > 0 ? did : [], broken: model.broken.slice(0, 5) }).toEqual({
-        ...{ seed, did: [], broken: [] },
+        seed,
+        did: [],
+        broken: [],
       });
     }
     console.info(`${seeds.length} runs in ${Math.round(performance.now() - began)} ms: ${JSON.stringify(counts)}`);

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
@@ -45,7 +45,8 @@ describe('delivery', () => {
     const { history, join, run, storeOf, shared, held } = deliveryWorld();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
-    let [now, most] = [0, 0];
+    let now = 0;
+    let most = 0;
     const seals: string[] = [];
     const store = storeOf('bank-a');
     const put = store.put.bind(store);
@@ -171,7 +172,8 @@ describe('delivery', () => {
     storeOf('bank-a').fault = undefined;
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'later' } });
     expect(await run({ now: true })).toMatchObject({
-      ...{ 'bank-a': { outcome: 'whole' }, 'bank-b': { outcome: 'suspended', objects: 0 } },
+      'bank-a': { outcome: 'whole' },
+      'bank-b': { outcome: 'suspended', objects: 0 },
     });
   });
 
@@ -185,7 +187,9 @@ describe('delivery', () => {
     later(100_000);
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'suspended', objects: 0 } });
     const at = Instant.parse('2026-11-02T00:00:00.000Z');
-    await expect(updateMember(registry, 'bank-a', { what: 'resume' })).rejects.toMatchObject({ name: 'MemberActRefused' });
+    await expect(updateMember(registry, 'bank-a', { what: 'resume' })).rejects.toMatchObject({
+      name: 'MemberActRefused',
+    });
     await updateMember(registry, 'bank-a', { what: 'check', report: { at, faults: [] } });
     await updateMember(registry, 'bank-a', { what: 'resume' });
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');

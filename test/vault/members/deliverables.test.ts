@@ -42,7 +42,12 @@ async function chainOf(manifests: number, filesAManifest = 1) {
   });
   const manifestsRead = () => calls.map((call) => (call.startsWith('get') ? parseKeyNumber(call) : undefined) ?? 0);
   return {
-    ...{ memory, vault, calls, atOnce, hooks, seal },
+    memory,
+    vault,
+    calls,
+    atOnce,
+    hooks,
+    seal,
     units: (after?: DeliveryUnit['cursor']) => readDeliveryUnits(vault, NODE, after),
     /** Highest number of a manifest that was asked for. */
     furthest: () => Math.max(0, ...manifestsRead()),
@@ -117,7 +122,8 @@ describe('the manifests behind a cursor', () => {
   });
 
   test('end where one follows another history than those before it', async () => {
-    const [{ units, memory }, other] = [await chainOf(8), await chainOf(0)];
+    const { units, memory } = await chainOf(8);
+    const other = await chainOf(0);
     const history = new ToyHistory(other.memory);
     for (let n = 0; n < 8; n++) await history.reorganise(Buffer.from('x'));
     for (const [key, body] of other.memory.objects) {

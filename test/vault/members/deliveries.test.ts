@@ -75,7 +75,8 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
   [
     'that was signed again under a key file that is not that key',
     async ({ vault, json, signAgain }) => {
-      const [signer, other] = [newToySigner(), newToySigner()];
+      const signer = newToySigner();
+      const other = newToySigner();
       await signAgain(receipt(3), json(receipt(3)), signer);
       vault.objects.set(getPublicKeyKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
     },
@@ -171,7 +172,11 @@ describe('two deliveries at once', () => {
   });
 
   const item = (name: string, outcome: Delivered['outcome']): Delivered => ({
-    ...{ key: `chain/consortium/${name}.rlp`, size: 10, sha256: sha256(Buffer.from(name)), kind: 'file', outcome },
+    key: `chain/consortium/${name}.rlp`,
+    size: 10,
+    sha256: sha256(Buffer.from(name)),
+    kind: 'file',
+    outcome,
     at: '2026-11-01T00:00:00.000Z' as Delivered['at'],
   });
 

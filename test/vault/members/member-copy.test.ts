@@ -14,7 +14,13 @@ beforeAll(async () => {
 });
 
 async function prove(vault: MemoryVault, more = {}) {
-  const options = { vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const, newest: true };
+  const options = {
+    vault,
+    publicKeys: [world.keys.publicKey],
+    protocolNamed: getProtocol,
+    depth: 'bytes' as const,
+    newest: true,
+  };
   const report = await verifyVault({ ...options, ...more });
   const findings = [...report.findings, ...report.chains.flatMap((chain) => chain.findings)];
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { updateMember, readMemberVersions, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);

@@ -10,7 +10,8 @@ type World = ReturnType<typeof deliveryWorld>;
 
 /** A new vault of the same network, whose member still has the files of the first one. */
 async function deployedAgain(): Promise<{ readonly before: World; readonly now: World }> {
-  const [before, now] = [deliveryWorld(), deliveryWorld()];
+  const before = deliveryWorld();
+  const now = deliveryWorld();
   await before.history.seal(Buffer.from('a'));
   await before.join('bank-a');
   await before.run();

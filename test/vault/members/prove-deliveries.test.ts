@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { type DeliveryReceipt, addDeliveryTotals } from '../../../src/core/members/delivery.ts';
+import { addDeliveryTotals, type DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -297,7 +297,8 @@ describe('what members were given', () => {
       }),
     );
     expect([codes(report), codes(report, 'bank-b'), report.status]).toEqual([
-      ...[['DELIVERED_UNKNOWN'], ['DELIVERED_UNKNOWN']],
+      ['DELIVERED_UNKNOWN'],
+      ['DELIVERED_UNKNOWN'],
       'unknown',
     ]);
   });

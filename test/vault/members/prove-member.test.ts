@@ -165,7 +165,8 @@ describe('what was delivered is read back', () => {
   test('anew at another destination: proofs of the one before do not count', async () => {
     const { store, readBack, joinReadable, run, newest } = await readable();
     await readBack('bank-a');
-    const [before, count] = [await newest(), store.keysRead.length];
+    const before = await newest();
+    const count = store.keysRead.length;
     await joinReadable('bank-a');
     await run();
     store.keysRead.length = 0;

@@ -27,7 +27,12 @@ beforeAll(async () => {
 });
 
 const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
-  verifyVault({ vault, publicKeys: [await unprovenSigner.publicKeyPem()], protocolNamed: getProtocol, depth: 'structure' });
+  verifyVault({
+    vault,
+    publicKeys: [await unprovenSigner.publicKeyPem()],
+    protocolNamed: getProtocol,
+    depth: 'structure',
+  });
 
 async function changed(change: (objects: Objects) => unknown): Promise<MemoryVault> {
   const vault = new MemoryVault();
@@ -71,7 +76,8 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
     [
       'two versions in each other’s place',
       (all) => {
-        const [one = Buffer.of(), two = Buffer.of()] = [all.get(at(1)), all.get(at(2))];
+        const one = all.get(at(1)) ?? Buffer.of();
+        const two = all.get(at(2)) ?? Buffer.of();
         all.set(at(1), two).set(at(2), one);
       },
       'LINK_FOREIGN',

@@ -3,8 +3,8 @@ import { type Deliverable, MemberUnavailable } from '../../../src/core/members/d
 import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
 import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
@@ -116,7 +116,9 @@ describe('a delivery to a store that never answers', () => {
 describe('a destination that may be silent', () => {
   const item: Deliverable = { key: 'a', size: 2, sha256: sha256(bytes('ab')), kind: 'file' };
   const made = () => {
-    const [time, store, stuck] = [new VirtualTime(), new MemberStore('bank-a'), new Set<Promise<unknown>>()];
+    const time = new VirtualTime();
+    const store = new MemberStore('bank-a');
+    const stuck = new Set<Promise<unknown>>();
     store.grantsReads = true;
     return { time, store, stuck, destination: withIdleTimeout(store, { timer: time, stuck }) };
   };
@@ -183,7 +185,8 @@ describe('a destination that may be silent', () => {
       const { time, destination, store, stuck } = made();
       store.fault = 'stuck';
       await expect(time.drive(ask(destination))).rejects.toMatchObject({
-        ...{ name: 'MemberUnavailable', remedy: expect.stringContaining('mount') },
+        name: 'MemberUnavailable',
+        remedy: expect.stringContaining('mount'),
       });
       expect(time.now()).toBe(LIMIT);
       await expect(ask(destination)).rejects.toBeInstanceOf(MemberUnavailable);

@@ -32,5 +32,7 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
 
 test('sets are told as ranges', () => {
   expect(formatSetRanges(['a/1', 'a/2', 'a/3', 'a/5', 'b/6'])).toBe('a/1–3, a/5, b/6');
-  expect(formatSetRanges(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(/^a\/0, .*, a\/38, 2 more ranges$/);
+  expect(formatSetRanges(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(
+    /^a\/0, .*, a\/38, 2 more ranges$/,
+  );
 });

@@ -38,7 +38,10 @@ describe('a set whose identities were not given out', () => {
     const manifest = await manifestOf(1);
     expect(manifest.verdict.status).toBe('proven');
     expect(getIdentitiesState(manifest)).toEqual({
-      ...{ state: 'missing', error: 'CaptureFailed', why: withheld.message, remedy: withheld.remedy },
+      state: 'missing',
+      error: 'CaptureFailed',
+      why: withheld.message,
+      remedy: withheld.remedy,
     });
     const report = await verifyVault({
       vault,
@@ -65,7 +68,10 @@ describe('a set whose identities were not given out', () => {
     expect(findIdentitiesAbsence(await manifestOf(2))?.lastIn).toBe('toy-1/1');
     expect(findIdentitiesAbsence(await manifestOf(3))?.lastIn).toBe('toy-1/1');
     const question = {
-      ...{ vault, node: 'toy-1', keep: { keepLast: 1 }, timeZone: 'UTC' },
+      vault,
+      node: 'toy-1',
+      keep: { keepLast: 1 },
+      timeZone: 'UTC',
       publicKeys: [keys.publicKey],
     };
     const { sets } = await planRetention({ ...question, now: new Date(slot(4)) });

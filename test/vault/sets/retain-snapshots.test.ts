@@ -25,7 +25,12 @@ function world() {
   const vault = new MemoryVault();
   const plan = async (keepLast: number, snapshots = true) =>
     planRetention({
-      ...{ vault, node: 'toy-1', keep: { keepLast }, timeZone: 'UTC', now: NOW, publicKeys: [keys.publicKey] },
+      vault,
+      node: 'toy-1',
+      keep: { keepLast },
+      timeZone: 'UTC',
+      now: NOW,
+      publicKeys: [keys.publicKey],
       ...(snapshots && { snapshots: await janitor.list('toy-1') }),
     });
   const ports = { vault, janitor: vault, signer: keys.signer, clock, snapshots: janitor };
@@ -61,7 +66,9 @@ async function takeSnapshot(rds: FakeRds, order: CaptureOrder) {
     await rds.call('CreateDBSnapshot', { DBSnapshotIdentifier: id, DBInstanceIdentifier: 'app-db', Tags } as never);
   else
     await rds.call('CreateDBClusterSnapshot', {
-      ...{ DBClusterSnapshotIdentifier: id, DBClusterIdentifier: 'ledger-db', Tags },
+      DBClusterSnapshotIdentifier: id,
+      DBClusterIdentifier: 'ledger-db',
+      Tags,
     } as never);
 }
 
@@ -88,7 +95,10 @@ describe('retention of sets whose state lies in RDS', () => {
     expect(result.snapshots).toHaveLength(2);
     expect(ids()).toEqual(before.filter((id) => !result.snapshots.includes(id)));
     const proof = await verifyVault({
-      ...{ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' },
+      vault,
+      publicKeys: [keys.publicKey],
+      protocolNamed: () => toyProtocol,
+      depth: 'bytes',
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });

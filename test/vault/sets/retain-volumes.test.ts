@@ -43,7 +43,12 @@ function world() {
   };
   const plan = async (keepLast: number, lists = true) =>
     planRetention({
-      ...{ vault, node: 'toy-1', keep: { keepLast }, timeZone: 'UTC', now: clock.now(), publicKeys: [keys.publicKey] },
+      vault,
+      node: 'toy-1',
+      keep: { keepLast },
+      timeZone: 'UTC',
+      now: clock.now(),
+      publicKeys: [keys.publicKey],
       ...(lists && { volumes: await volumes.list() }),
     });
   const slots = () => [...cluster.values()].map(({ slot }) => slot);
@@ -72,7 +77,10 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     expect(await applyRetention(await plan(2), ports)).toMatchObject({ expired: ['toy-1/1'], snapshots: [first] });
     expect(slots()).toEqual(['slot-2', 'slot-3', 'slot-1']);
     const proof = await verifyVault({
-      ...{ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' },
+      vault,
+      publicKeys: [keys.publicKey],
+      protocolNamed: () => toyProtocol,
+      depth: 'bytes',
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
   });

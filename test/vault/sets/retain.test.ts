@@ -17,7 +17,11 @@ async function vaultWith(...times: Date[]): Promise<MemoryVault> {
 }
 
 const question = (vault: MemoryVault, keepLast: number, now = at(9, 0)) => ({
-  ...{ vault, node: 'toy-1', keep: { keepLast }, timeZone: 'UTC', now },
+  vault,
+  node: 'toy-1',
+  keep: { keepLast },
+  timeZone: 'UTC',
+  now,
   publicKeys: [keys.publicKey],
 });
 
@@ -60,7 +64,11 @@ describe('retention of a node', () => {
     await applyRetention(await planRetention(question(vault, 1)), ports(vault));
     const before = [...vault.objects.keys()];
     expect(await applyRetention(await planRetention(question(vault, 1)), ports(vault))).toEqual({
-      ...{ expired: [], bytes: 0, swept: 0, snapshots: [], busy: [] },
+      expired: [],
+      bytes: 0,
+      swept: 0,
+      snapshots: [],
+      busy: [],
     });
     expect([...vault.objects.keys()]).toEqual(before);
   });

@@ -45,7 +45,8 @@ beforeEach(async () => {
 const proved = (deep: boolean) => {
   const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol };
   return verifyVault({
-    ...{ ...options, depth: 'bytes' },
+    ...options,
+    depth: 'bytes',
     ...(deep && { deep: (proof, manifest) => verifySetContents(proof, manifest, options) }),
   });
 };
@@ -119,7 +120,9 @@ describe('the verdict', () => {
   if (law === undefined) throw new Error('the toy has a law');
   const second = { ...law, id: 'wallet-behind-ledger', lower: { role: 'wallet', counter: 'seen' } };
   const dump = (component: string, counter: string, value: number) => ({
-    ...{ component, role: component, reading: reading(component, counter, value) },
+    component,
+    role: component,
+    reading: reading(component, counter, value),
   });
   const snapshot = (component: string) => ({ component, role: component, inSnapshot: true });
   const verdict = (

@@ -71,7 +71,8 @@ describe('with a checkpoint', () => {
       read.add(key);
       return get(key, range);
     };
-    const [from, report] = [await verifyVault(options(vault)), await since(watched)];
+    const from = await verifyVault(options(vault));
+    const report = await since(watched);
     const { status, heads, trails, members, findings } = from;
     expect(status).toBe('proven');
     expect(report).toMatchObject({ status, heads, trails, members, findings });
@@ -92,7 +93,8 @@ describe('with a checkpoint', () => {
         await changed((objects) => objects.delete(first)),
         await changed((objects) => objects.set(last, Buffer.from('{}'))),
       ]) {
-        const [report, full] = [await since(other), await verifyVault(options(other))];
+        const report = await since(other);
+        const full = await verifyVault(options(other));
         expect([first, last, report.status, codes(report)]).toEqual([first, last, full.status, codes(full)]);
       }
     }
@@ -128,7 +130,8 @@ describe('with a checkpoint', () => {
     ['a proof of a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
   ])('a lie told since then is found as without: %s', async (_, tell) => {
     const other = await changed(tell);
-    const [report, full] = [await since(other), await verifyVault(options(other))];
+    const report = await since(other);
+    const full = await verifyVault(options(other));
     expect(full.status).not.toBe('proven');
     expect([report.status, codes(report)]).toEqual([full.status, codes(full)]);
   });
@@ -146,8 +149,14 @@ test('a set that has expired since then is held to its tombstone', async () => {
   const expired = async (manifest: string) => {
     const of = TimedVault.of(world.vault);
     await putSigned(of, world.keys.signer, getTombstoneKey('toy-1', 1), {
-      ...{ format: 'ledgerhold/tombstone/1', network: 'toy-net', node: 'toy-1', seq: 1, manifest },
-      ...{ expiredAt: '2026-11-01T00:00:00.000Z', reasons: ['old'], removed: [] },
+      format: 'ledgerhold/tombstone/1',
+      network: 'toy-net',
+      node: 'toy-1',
+      seq: 1,
+      manifest,
+      expiredAt: '2026-11-01T00:00:00.000Z',
+      reasons: ['old'],
+      removed: [],
       signer: await world.keys.signer.fingerprint(),
     });
     const [report, full] = await prove(of);

@@ -21,7 +21,11 @@ async function oneSet(readings: Readonly<Record<'app' | 'ledger', Reading>> = he
 
 function proveWith(vault: MemoryVault, protocolNamed: (name: string) => Protocol) {
   const options = { vault, publicKeys: [keys.publicKey], protocolNamed };
-  return verifyVault({ ...options, depth: 'bytes', deep: (proof, manifest) => verifySetContents(proof, manifest, options) });
+  return verifyVault({
+    ...options,
+    depth: 'bytes',
+    deep: (proof, manifest) => verifySetContents(proof, manifest, options),
+  });
 }
 
 function damage(vault: MemoryVault) {

@@ -96,7 +96,12 @@ describe('the history of a chain', () => {
     const thin = await historyWorld(4, { rule: 2 });
     await thin.run('one');
     const { vault, keys } = thin;
-    const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+    const report = await verifyVault({
+      vault,
+      publicKeys: [keys.publicKey],
+      protocolNamed: getProtocol,
+      depth: 'bytes',
+    });
     expect(codes(report)).toEqual(['EVIDENCE_WRONG']);
   });
 
@@ -117,11 +122,9 @@ describe('the history of a chain', () => {
   };
 
   test('has its blocks read in the order in which their records were last added', async () => {
-    const [middle, last, left] = [
-      await record('two-block-4-7'),
-      await record('two-block-8-11'),
-      await record('one-block-4-7'),
-    ];
+    const middle = await record('two-block-4-7');
+    const last = await record('two-block-8-11');
+    const left = await record('one-block-4-7');
     let names: string[] = [];
     const deepChain = async (records: readonly ChainRecord[]) => {
       names = records.map(({ file }) => file.name);
@@ -136,7 +139,8 @@ describe('the history of a chain', () => {
     // What stands: one-block-0-3, two-block-4-7, two-block-8-11.
     const middle = await record('two-block-4-7');
     expect(await sealed(() => ({ orphaned: [middle] }))).toContain('HISTORY_GAP');
-    const [left, last] = [await record('one-block-4-7'), await record('two-block-8-11')];
+    const left = await record('one-block-4-7');
+    const last = await record('two-block-8-11');
     expect(await sealed(() => ({ orphaned: [middle, last], records: [left, last] }))).toContain('HISTORY_BROKEN');
     const head = { number: 11, hash: `0x${'7'.repeat(64)}` };
     expect(await sealed(() => ({ head }))).toContain('HISTORY_HEAD_WRONG');
@@ -162,7 +166,12 @@ async function waits(runs: number): Promise<number> {
   slow('get');
   slow('stat');
   const began = performance.now();
-  const report = await verifyVault({ vault: far.vault, publicKeys: [far.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
+  const report = await verifyVault({
+    vault: far.vault,
+    publicKeys: [far.keys.publicKey],
+    protocolNamed: getProtocol,
+    depth: 'bytes',
+  });
   expect(report.chains).toMatchObject([{ status: 'proven', files: runs }]);
   return (performance.now() - began) / answerMs;
 }

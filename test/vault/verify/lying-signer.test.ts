@@ -34,8 +34,16 @@ beforeAll(async () => {
   ] as const) {
     const manifest = sha256((await vault.get(`${folder}/${name}/manifests/00000001.json`)) ?? new Uint8Array());
     await recordDrill(vault, keys.signer, {
-      ...{ format: 'ledgerhold/drill/1', network: NetworkName.parse('acme'), node: NodeName.parse(name) },
-      ...{ set: `${name}/1`, manifest, startedAt: at, endedAt: at, outcome: 'passed', steps: [], rtoMilliseconds: 0 },
+      format: 'ledgerhold/drill/1',
+      network: NetworkName.parse('acme'),
+      node: NodeName.parse(name),
+      set: `${name}/1`,
+      manifest,
+      startedAt: at,
+      endedAt: at,
+      outcome: 'passed',
+      steps: [],
+      rtoMilliseconds: 0,
     });
   }
   await prove(vault);
@@ -51,21 +59,27 @@ const BOUNDS = { fewest: 1, alwaysProved: 1 };
  */
 async function prove(vault: MemoryVault, config = 'none', warn = (_line: string) => {}): Promise<VerifyReport> {
   const shell = {
-    ...{ signal: AbortSignal.any([]), note: () => {}, warn },
-    ...{ cwd: import.meta.dirname, env: {}, flags: { config } },
+    signal: AbortSignal.any([]),
+    note: () => {},
+    warn,
+    cwd: import.meta.dirname,
+    env: {},
+    flags: { config },
   };
   const options: Parameters<typeof verifyVault>[0] = {
-    ...{
-      vault,
-      publicKeys: [world.keys.publicKey],
-      depth: 'bytes',
-      deepChain: deepChain(shell as unknown as CliContext, vault),
-    },
+    vault,
+    publicKeys: [world.keys.publicKey],
+    depth: 'bytes',
+    deepChain: deepChain(shell as unknown as CliContext, vault),
     protocolNamed: (name) => (name === 'toy' ? toyProtocol : getProtocol(name)),
   };
   const report = await verifyVault(options);
   const plain = await verifyVault({ ...options, newest: true });
-  const since = await verifySinceCheckpoint({ ...options, newest: true, vault: TimedVault.of(vault) }, checkpoints, BOUNDS);
+  const since = await verifySinceCheckpoint(
+    { ...options, newest: true, vault: TimedVault.of(vault) },
+    checkpoints,
+    BOUNDS,
+  );
   expect([since.status, codes(since)]).toEqual([plain.status, codes(plain)]);
   return report;
 }
@@ -172,7 +186,8 @@ const inPieces = (more: number, at: string) => async (objects: Objects) => {
   if (artifact === undefined) throw new Error('the toy has no artifact');
   objects.set(at, objects.get(artifact.key) ?? Buffer.of());
   const list = { format: 'ledgerhold/pieces/1', recipients: '7'.repeat(64), pieces: [{ ...artifact, key: at }] };
-  const [key, bytes] = [artifact.key.replace(/app\..*/, 'app.pieces.json'), toCanonicalBytes(list)];
+  const key = artifact.key.replace(/app\..*/, 'app.pieces.json');
+  const bytes = toCanonicalBytes(list);
   objects.set(key, bytes);
   const brief = { key, size: bytes.length, sha256: sha256(bytes) };
   const plain = { size: artifact.plain.size + more };
@@ -193,10 +208,8 @@ const OF_SETS: readonly Lie[] = [
   [
     'an artifact of another component',
     async (objects) => {
-      const [mine, theirs] = [
-        valueAt<EndReceipt>(objects, end),
-        valueAt<EndReceipt>(objects, end.replace('app', 'ledger')),
-      ];
+      const mine = valueAt<EndReceipt>(objects, end);
+      const theirs = valueAt<EndReceipt>(objects, end.replace('app', 'ledger'));
       const { artifacts } = theirs;
       const brief = artifacts.map(({ key, size, sha256: digest }) => ({ key, size, sha256: digest }));
       await lie(objects, world.keys.signer, end, () => ({ ...mine, artifacts }));
@@ -233,8 +246,15 @@ const OF_SETS: readonly Lie[] = [
 /** What whoever may write to the vault can add or change. */
 const hold = { format: 'ledgerhold/hold/1', node: 'toy-1', n: 1, seq: 1, by: 'me', at: NOON, until: NOON };
 const settings = {
-  ...{ format: 'ledgerhold/settings/1', network: 'acme', node: CHAIN_NODE, n: 1, previous: null },
-  ...{ at: NOON, by: 'me', enabled: true, timesADay: 1 },
+  format: 'ledgerhold/settings/1',
+  network: 'acme',
+  node: CHAIN_NODE,
+  n: 1,
+  previous: null,
+  at: NOON,
+  by: 'me',
+  enabled: true,
+  timesADay: 1,
 };
 const takeover = { format: 'ledgerhold/takeover/1', node: 'toy-1', n: 1, seq: 1, at: NOON, to: 'http://new', seen: [] };
 const HOLD = 'holds/toy-1/00000001.json';
@@ -339,20 +359,16 @@ test.each([
   const vault = await changed(() => {});
   const removed = valueAt<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
   await putSigned(vault, world.keys.signer, getTombstoneKey('toy-1', 1), {
-    ...{
-      format: 'ledgerhold/tombstone/1',
-      network: 'acme',
-      node: 'toy-1',
-      seq: 1,
-      expiredAt: NOON,
-      reasons: ['old'],
-      removed,
-    },
-    ...{
-      manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()),
-      signer: valueAt<Manifest>(vault.objects, MANIFEST).signer,
-      ...change,
-    },
+    format: 'ledgerhold/tombstone/1',
+    network: 'acme',
+    node: 'toy-1',
+    seq: 1,
+    expiredAt: NOON,
+    reasons: ['old'],
+    removed,
+    manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()),
+    signer: valueAt<Manifest>(vault.objects, MANIFEST).signer,
+    ...change,
   });
   for (const { key } of removed) vault.objects.delete(key);
   expect((await prove(vault)).status).toBe(status);
@@ -363,9 +379,16 @@ describe('the record of a restore', () => {
   async function restored(change: Partial<Parameters<typeof appendRestoreEntry>[2]>, signer = world.keys.signer) {
     const vault = await changed(() => {});
     await appendRestoreEntry(vault, signer, {
-      ...{ network: NetworkName.parse('acme'), node: NodeName.parse('toy-1'), act: 'restored', plan: OTHER },
-      ...{ set: 'toy-1/1', manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()) },
-      ...{ at: Instant.parse(NOON), user: 'me', by: 'me', ...change },
+      network: NetworkName.parse('acme'),
+      node: NodeName.parse('toy-1'),
+      act: 'restored',
+      plan: OTHER,
+      set: 'toy-1/1',
+      manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()),
+      at: Instant.parse(NOON),
+      user: 'me',
+      by: 'me',
+      ...change,
     });
     return codes(await prove(vault));
   }

@@ -4,7 +4,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
-import { verifyVault, verifySets } from '../../../src/vault/verify/verify.ts';
+import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -13,7 +13,13 @@ async function threeSets(): Promise<{ vault: MemoryVault; keys: Keys }> {
 }
 
 const prove = (vault: MemoryVault, keys: Keys | undefined, more = {}): Promise<VerifyReport> =>
-  verifyVault({ vault, publicKeys: keys === undefined ? [] : [keys.publicKey], protocolNamed, depth: 'bytes', ...more });
+  verifyVault({
+    vault,
+    publicKeys: keys === undefined ? [] : [keys.publicKey],
+    protocolNamed,
+    depth: 'bytes',
+    ...more,
+  });
 
 const codes = (report: VerifyReport) =>
   [...report.findings, ...report.sets.flatMap((set) => set.findings)].map(({ code }) => code);
@@ -96,7 +102,8 @@ describe('verify', () => {
     const kinds = Map.groupBy(vault.objects.keys(), (key) => key.replace(/^.*\//, '').replace(/[0-9a-f]{8,}/g, ''));
     for (const [first, second] of kinds.values()) {
       if (first === undefined || second === undefined) continue;
-      const [a, b] = [vault.objects.get(first), vault.objects.get(second)];
+      const a = vault.objects.get(first);
+      const b = vault.objects.get(second);
       if (a === undefined || b === undefined) continue;
       vault.objects.set(first, b).set(second, a);
       expect({ first, second, status: (await prove(vault, keys)).status }).toEqual({

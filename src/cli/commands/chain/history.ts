@@ -4,9 +4,9 @@ import { UsageError } from '../../../features/shared/usage-error.ts';
 import { VAULT_OPTION, type VaultFlag, vaultMeant } from '../../../features/shared/vaults.ts';
 import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
 import { listVaultNodes } from '../../../vault/manifests.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { historyText } from '../../render/chain/history.ts';
 import { kaleidoHistory } from '../../render/chain/kaleido.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends VaultFlag {
   readonly node?: string;
@@ -52,7 +52,10 @@ function chainNamed(named: string | undefined, nodes: readonly string[], url: st
 function nounsOf(node: string, vault: string, found: History, format: Options['format']): Record<string, unknown> {
   if (format === 'kaleido') return { ...kaleidoHistory(found) };
   const files = found.entries.map(({ record, seq, canonical }) => ({
-    ...{ seq, canonical, slot: record.value.slot, exportedAt: record.value.exportedAt },
+    seq,
+    canonical,
+    slot: record.value.slot,
+    exportedAt: record.value.exportedAt,
     ...fileNouns(record.value),
   }));
   return { vault, node, head: found.head?.value.head ?? null, files };

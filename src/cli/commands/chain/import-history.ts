@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
 import { fileNouns } from '../../../features/backup/chain/backup.ts';
 import { importHistory } from '../../../features/backup/chain/import-history.ts';
-import { loadConfig, getNode } from '../../../features/shared/config.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
+import { getNode, loadConfig } from '../../../features/shared/config.ts';
 import { formatBytes, formatTable } from '../../../features/shared/format.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
@@ -20,12 +20,17 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act<Options>(importHistoryVerb));
 }
 
-async function importHistoryVerb(shell: CliContext, options: Options, [file = '']: readonly string[]): Promise<CommandResult> {
+async function importHistoryVerb(
+  shell: CliContext,
+  options: Options,
+  [file = '']: readonly string[],
+): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const node = getNode(loaded.config, options.node);
   if (!isChainNode(node)) throw new UsageError(`${node.name} is not a chain`, 'Name a node of protocol ethereum.');
   const { manifest, records, leftOut, vault } = await importHistory(shell, loaded, node, {
-    ...{ history: file, folder: options.files },
+    history: file,
+    folder: options.files,
   });
   const { value, sha256 } = manifest;
   for (const each of leftOut) shell.warn(`${each} is left out: the history marks it as no part of the chain`);
@@ -34,8 +39,13 @@ async function importHistoryVerb(shell: CliContext, options: Options, [file = ''
     exit: 0,
     code: 'IMPORTED',
     data: {
-      ...{ node: value.node, seq: value.seq, manifest: sha256, vault: vault.url, head: value.head },
-      ...{ files: records.map(fileNouns), leftOut },
+      node: value.node,
+      seq: value.seq,
+      manifest: sha256,
+      vault: vault.url,
+      head: value.head,
+      files: records.map(fileNouns),
+      leftOut,
     },
     text: [
       `Imported ${records.length} files as ${value.node}/${value.seq} into ${vault.url}`,

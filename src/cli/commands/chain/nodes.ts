@@ -10,7 +10,7 @@ import { UsageError } from '../../../features/shared/usage-error.ts';
 import { openVault, openWritableVault } from '../../../features/shared/vaults.ts';
 import { readSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
 import { claimVaultFormat } from '../../../vault/format.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 interface SetFlags {
   readonly enable?: boolean;
@@ -51,7 +51,11 @@ export async function nodesList(shell: CliContext): Promise<CommandResult> {
   };
 }
 
-export async function nodesSet(shell: CliContext, flags: SetFlags, [name = '']: readonly string[]): Promise<CommandResult> {
+export async function nodesSet(
+  shell: CliContext,
+  flags: SetFlags,
+  [name = '']: readonly string[],
+): Promise<CommandResult> {
   const { config, path } = await loadConfig(shell);
   const node = config.nodes.filter(isChainNode).find((each) => each.name === name);
   if (node === undefined) {

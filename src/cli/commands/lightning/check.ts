@@ -5,8 +5,8 @@ import { compareSecret } from '../../../features/lightning/commands/secret.ts';
 import { type LightningdConfig, readLightningdConfig } from '../../../features/lightning/plugin/lightningd-config.ts';
 import { type PrecheckResult, runPrecheck } from '../../../features/lightning/plugin/precheck.ts';
 import { findSettings } from '../../../features/lightning/plugin/settings.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatSecretStep } from '../../render/lightning/secret-steps.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly rows?: boolean;

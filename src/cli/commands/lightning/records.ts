@@ -1,16 +1,16 @@
 import { chmod, link, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { renameTablesForInspection, OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
+import { OLD_TABLE_PREFIX, renameTablesForInspection } from '../../../features/lightning/restore/readable.ts';
 import { readNewestEntry } from '../../../features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../features/lightning/vault/rebuild.ts';
 import { FileExists, FileNotWritten } from '../../../features/shared/new-file.ts';
 import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { decryptionMeant, IDENTITY_OPTION } from '../../../features/shared/trust.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { parseVaultLocation, openVault } from '../../../features/shared/vaults.ts';
+import { openVault, parseVaultLocation } from '../../../features/shared/vaults.ts';
 import { getErrorCode } from '../../../local/disk-errors.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 interface Options {
   readonly node: string;

@@ -9,11 +9,11 @@ import { serveVaultReplica } from '../../../features/lightning/vault/serve.ts';
 import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { decryptionMeant } from '../../../features/shared/trust.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { parseVaultLocation, openWritableVault } from '../../../features/shared/vaults.ts';
+import { openWritableVault, parseVaultLocation } from '../../../features/shared/vaults.ts';
 import { createAgeEncryption } from '../../../io/age.ts';
 import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { positive } from '../../positive.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 type Nodes = ReadonlyMap<string, readonly string[]>;
 
@@ -89,7 +89,11 @@ export async function replica(shell: CliContext, options: Options): Promise<Comm
 }
 
 /** What the nodes' vault needs. */
-async function inVault(shell: CliContext, { vault = '', recipient = [], identity, reference }: Options, folder: string) {
+async function inVault(
+  shell: CliContext,
+  { vault = '', recipient = [], identity, reference }: Options,
+  folder: string,
+) {
   if (recipient.length === 0)
     throw new UsageError('--vault needs --recipient', 'Name the age recipient of your backups.');
   if (reference !== undefined)
@@ -105,7 +109,8 @@ async function inVault(shell: CliContext, { vault = '', recipient = [], identity
     signedBy: await signer.fingerprint(),
     decrypt: await decryptionMeant(shell, identity),
     signal: shell.signal,
-    ...{ shipEvery: MINUTE, checkEvery: 24 * HOUR },
+    shipEvery: MINUTE,
+    checkEvery: 24 * HOUR,
   };
 }
 

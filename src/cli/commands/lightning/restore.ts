@@ -13,14 +13,14 @@ import { TargetAway } from '../../../features/lightning/errors.ts';
 import { writeSettings } from '../../../features/lightning/plugin/settings.ts';
 import { readSpoolReplica, SPOOLS_FOLDER } from '../../../features/lightning/plugin/spool.ts';
 import { RESTORE_SOURCES, type RestoreSourceName } from '../../../features/lightning/restore/decide.ts';
-import { type RestoreSource, type Restored, restoreNewest } from '../../../features/lightning/restore/restore.ts';
+import { type Restored, type RestoreSource, restoreNewest } from '../../../features/lightning/restore/restore.ts';
 import { readNewestEntry } from '../../../features/lightning/vault/log.ts';
 import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { VAULT_OPTION, type VaultFlag, vaultMeant } from '../../../features/shared/vaults.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { closeOnly } from '../../render/lightning/close-only.ts';
 import { formatRestored } from '../../render/lightning/restored.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends VaultFlag {
   readonly lost?: readonly RestoreSourceName[];
@@ -35,7 +35,9 @@ export function restoreVerb(command: Command, act: HandlerFactory): void {
       '--spool <folder>',
       'the `ledgerhold-spool` of a node that could go on alone, as it is now (default: beside the new database)',
     )
-    .addOption(new Option('--lost <place...>', 'give up a place that does not answer any more').choices(RESTORE_SOURCES))
+    .addOption(
+      new Option('--lost <place...>', 'give up a place that does not answer any more').choices(RESTORE_SOURCES),
+    )
     .argument(...LIGHTNINGD_ARGUMENTS)
     .action(act<Options>(restore));
 }

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { formatLightningdArgs } from '../../../features/lightning/commands/node.ts';
-import { generatePrivateKey, computePin } from '../../../features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../features/lightning/identity.ts';
 import { readLightningdConfig } from '../../../features/lightning/plugin/lightningd-config.ts';
 import {
   findSettings,
@@ -12,7 +12,7 @@ import {
   writeSettings,
 } from '../../../features/lightning/plugin/settings.ts';
 import { PACKAGE_ROOT } from '../../../features/shared/package-root.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 interface Options {
   readonly node?: string;

@@ -10,11 +10,11 @@ import { maintainVault } from '../../../features/lightning/vault/maintain.ts';
 import { findResumePoint } from '../../../features/lightning/vault/resume.ts';
 import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { parseVaultLocation, openWritableVault } from '../../../features/shared/vaults.ts';
+import { openWritableVault, parseVaultLocation } from '../../../features/shared/vaults.ts';
 import { createAgeEncryption } from '../../../io/age.ts';
 import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { positive } from '../../positive.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node: string;

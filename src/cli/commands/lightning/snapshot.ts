@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
 import { readDatabaseVars } from '../../../features/lightning/database-vars.ts';
 import { withLockedDatabase } from '../../../features/lightning/restore/locked-database.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 export function snapshotVerb(command: Command, act: HandlerFactory): void {
   command

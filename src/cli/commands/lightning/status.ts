@@ -3,7 +3,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { faultIn } from '../../../features/lightning/commands/faults.ts';
 import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
 import type { ReplicaStatus, VaultCheck } from '../../../features/lightning/ports.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 
 export function statusVerb(command: Command, act: HandlerFactory): void {
   command
@@ -33,7 +33,9 @@ export function statusOf(found: ReplicaStatus): CommandResult {
     return { exit: 1, code, data: nouns, text: [`ALARM: ${what}`, `  → ${remedy}`, ...text] };
   }
   if (version === undefined) return { exit: 3, code: 'NOTHING_YET', data: nouns, text };
-  return connected ? { exit: 0, code: 'IN_STEP', data: nouns, text } : { exit: 4, code: 'NODE_AWAY', data: nouns, text };
+  return connected
+    ? { exit: 0, code: 'IN_STEP', data: nouns, text }
+    : { exit: 4, code: 'NODE_AWAY', data: nouns, text };
 }
 
 function* vaultLines({ url, checkedAt, damage }: VaultCheck): Generator<string> {

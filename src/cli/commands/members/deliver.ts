@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { toMemberFault, READ_BACK_FAULTS } from '../../../core/members/delivery.ts';
+import { READ_BACK_FAULTS, toMemberFault } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { deliverNow, isOff, takeUpReturned } from '../../../features/members/deliver-now.ts';
 import { deployedDelivery } from '../../../features/members/deployed-delivery.ts';
@@ -9,9 +9,9 @@ import { listKeyWarnings } from '../../../features/shared/signing-keys.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
 import { updateMember } from '../../../vault/members/members.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { DELIVERY_EXITS, pickWorstExitCode } from '../../exit-codes.ts';
 import { deliveryNouns, deliveryText } from '../../render/members/delivery.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly member?: string;

@@ -12,8 +12,8 @@ import {
 import { type MembersPolicyFlags, membersPolicy } from '../../../features/members/commands/policy.ts';
 import { membersReceipts } from '../../../features/members/receipts.ts';
 import { membersSet, type SetFlags } from '../../../features/members/settings.ts';
-import { TEMPLATES } from '../../render/members/templates.ts';
 import type { HandlerFactory } from '../../command.ts';
+import { TEMPLATES } from '../../render/members/templates.ts';
 
 const ID = ['<id>', 'as in the configuration or `members list`'] as const;
 

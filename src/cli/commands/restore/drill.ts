@@ -32,16 +32,20 @@ import {
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
 import { PLAIN_DUMP } from '../../../io/postgres/dumps/pglite-dump.ts';
-import { type IsolatedServer, startIsolatedPglite, startIsolatedPostgres } from '../../../io/postgres/servers/isolated.ts';
+import {
+  type IsolatedServer,
+  startIsolatedPglite,
+  startIsolatedPostgres,
+} from '../../../io/postgres/servers/isolated.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { findChainSet } from '../../../vault/chain/chain-set.ts';
 import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
 import { findSet } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { type ExitCode, getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
 import { drillNouns, drillText } from '../../render/restore/drill.ts';
 import { drillProgress } from '../../render/restore/drill-progress.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 export interface DrillFlags extends TrustFlags, ClientFlags, StartFlags {
   readonly set?: string;
@@ -111,7 +115,10 @@ async function drillSet(shell: CliContext, flags: DrillFlags, proof: Proof): Pro
   }
   const work = () =>
     drill(node, seq, {
-      ...{ ...proof, protocolNamed: getProtocol, environment: shell.env, clock: shell.clock },
+      ...proof,
+      protocolNamed: getProtocol,
+      environment: shell.env,
+      clock: shell.clock,
       ...drillProgress(shell),
       ...(start && { start }),
       startServer: (wanted) => startServer(shell, flags, node, wanted),
@@ -135,9 +142,12 @@ async function drillChain(
   const { client, ...settings } = await clientSettings(flags, shell.cwd, loaded, node, newest);
   return chainDrill(node, {
     ...proof,
-    ...{ client, places: { ...settings, genesis: genesisMeant(settings) } },
+    client,
+    places: { ...settings, genesis: genesisMeant(settings) },
     environment: loaded === undefined ? shell.env : omitSecretVariables(shell.env, loaded.config),
-    ...{ clock: shell.clock, elapsed: () => performance.now(), onStep: drillProgress(shell).onStep },
+    clock: shell.clock,
+    elapsed: () => performance.now(),
+    onStep: drillProgress(shell).onStep,
     ...(flags.dir !== undefined && { dir: flags.dir }),
     ...(seq !== undefined && { seq }),
   });
@@ -175,7 +185,8 @@ async function startServer(
   if (content === PLAIN_DUMP) return startIsolatedPglite();
   const tools = vault === undefined ? toolsNamed(await loadConfig(shell), node, component) : undefined;
   return startIsolatedPostgres({
-    ...{ environment: shell.env, signal: shell.signal },
+    environment: shell.env,
+    signal: shell.signal,
     ...(major !== undefined && { major }),
     ...(tools !== undefined && { tools }),
     ...(dir !== undefined && { dir }),

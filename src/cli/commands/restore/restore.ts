@@ -56,7 +56,9 @@ export function define(command: Command, act: HandlerFactory): void {
       '--out <file>',
       'the new file for the plan; default: restore-<node>-<number>.json; with --lost: the new folder',
     )
-    .addOption(new Option('--accept <hazard...>', 'restore the set of --set in spite of this').choices(ACCEPTABLE_HAZARDS))
+    .addOption(
+      new Option('--accept <hazard...>', 'restore the set of --set in spite of this').choices(ACCEPTABLE_HAZARDS),
+    )
     .option(
       '--full',
       'first read every byte of the set; default: apply checks them during the restore; --lost always does',

@@ -18,13 +18,13 @@ import {
 } from '../../../features/backup/run-backup.ts';
 import { refuseSnapshots } from '../../../features/backup/snapshot-sources.ts';
 import { warningsOf } from '../../../features/backup/warnings.ts';
-import { type LoadedConfig, loadConfig, getNode } from '../../../features/shared/config.ts';
+import { getNode, type LoadedConfig, loadConfig } from '../../../features/shared/config.ts';
 import { createNodePorts } from '../../../features/shared/ledger-ports.ts';
-import { prepareNode, parseSlot } from '../../../features/shared/nodes.ts';
+import { parseSlot, prepareNode } from '../../../features/shared/nodes.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { captureProgress } from '../../render/sets/capture-progress.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
@@ -68,7 +68,10 @@ export async function backup(
   if (runsOnAws(loaded.config, node)) {
     const executions = await executionsOf(loaded.config, node.name);
     const result = await backupOnAws(shell, loaded, node, request, executions);
-    const { data: nouns, ...outcome } = outcomeOf(result, [...untoldIn(node, result), ...warnOfRisks(shell, node, result)]);
+    const { data: nouns, ...outcome } = outcomeOf(result, [
+      ...untoldIn(node, result),
+      ...warnOfRisks(shell, node, result),
+    ]);
     return { ...outcome, data: { ...nouns, execution: result.execution } };
   }
   return captureSet(shell, loaded, node, request, parts);
@@ -93,7 +96,11 @@ function warnOfRisks({ warn }: CliContext, node: SetNode, { outcome, manifest }:
 }
 
 /** A node that a run has stopped is not called: the backup starts it first. */
-async function reduceNode({ clock, signal }: CliContext, loaded: LoadedConfig, node: AnyNode): Promise<Reduced<AnyNode>> {
+async function reduceNode(
+  { clock, signal }: CliContext,
+  loaded: LoadedConfig,
+  node: AnyNode,
+): Promise<Reduced<AnyNode>> {
   const omit = isSetNode(node) ? getSetLedger(node.protocol).omitUncapturable : undefined;
   if (!isSetNode(node) || omit === undefined || (await haltOf(loaded, node.name)) !== undefined) {
     return { node, omitted: [] };

@@ -4,16 +4,16 @@ import { isSetNode } from '../../../config/order.ts';
 import { getRestorePolicy } from '../../../config/restore-policy.ts';
 import { defineError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { getAgeWarning, classifySetAge } from '../../../core/restore/set-age.ts';
+import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
 import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { type DatedDump, importing, readGivenDumps } from '../../../features/backup/given-dumps.ts';
 import { standingOf } from '../../../features/backup/standing.ts';
-import { type LoadedConfig, loadConfig, getNode } from '../../../features/shared/config.ts';
+import { getNode, type LoadedConfig, loadConfig } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { openWritableVault } from '../../../features/shared/vaults.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { backup } from './backup.ts';
 
 interface Options {
@@ -52,7 +52,9 @@ async function importDumps(shell: CliContext, options: Options, words: readonly 
       `${file} does not say when it was made: it counts as of ${at}, the file’s time. A copy needs --dumped-at`,
     );
   }
-  const old = isSetNode(node) ? getAgeWarning(classifySetAge(first, shell.clock.now(), getRestorePolicy(node))) : undefined;
+  const old = isSetNode(node)
+    ? getAgeWarning(classifySetAge(first, shell.clock.now(), getRestorePolicy(node)))
+    : undefined;
   if (old !== undefined) shell.warn(old);
   return backup(shell, { node: node.name, reason: 'manual' }, { dumper: importing(dumps) });
 }

@@ -22,15 +22,15 @@ import { type PreparedNode, prepareNode } from '../../../features/shared/nodes.t
 import { readConfigPublicKeys } from '../../../features/shared/signing-keys.ts';
 import { openVault } from '../../../features/shared/vaults.ts';
 import { costOf } from '../../../features/status/cost/cost.ts';
-import { listFetchedComponents, getSetLedger } from '../../../protocols/registry.ts';
+import { getSetLedger, listFetchedComponents } from '../../../protocols/registry.ts';
 import { describeSnapshotCall } from '../../../protocols/volumes.ts';
 import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { type ChainPlan, chainPlanNouns, chainPlanText } from '../../render/chain/plan.ts';
 import { costNouns, costText } from '../../render/cost.ts';
 import { type NodePlan, planNouns, planText } from '../../render/sets/plan.ts';
 import { budgetLines, budgetNouns } from '../../render/sets/snapshot-budget.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;

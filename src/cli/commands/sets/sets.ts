@@ -4,9 +4,9 @@ import { signaturesExit, signaturesOf } from '../../../features/backup/signature
 import { PUBLIC_KEY_OPTION, type TrustFlags } from '../../../features/shared/trust.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
 import { isReadable, listSets, listVaultNodes, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
 import { noSetsText, setBrief, setsText, unreadableBrief } from '../../render/sets/sets.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends TrustFlags {
   readonly node?: string;

@@ -4,8 +4,8 @@ import { refuseMixed, withOwnNode } from '../../../features/restore/plan/choose-
 import { PUBLIC_KEY_OPTION, type TrustFlags } from '../../../features/shared/trust.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
 import { findSet, listVaultNodes, readReceipts } from '../../../vault/manifests.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { showNouns, showText } from '../../render/sets/show.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends TrustFlags {
   readonly node?: string;
@@ -20,7 +20,11 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act<Options>(show));
 }
 
-export async function show(shell: CliContext, options: Options, [wanted = 'latest']: readonly string[]): Promise<CommandResult> {
+export async function show(
+  shell: CliContext,
+  options: Options,
+  [wanted = 'latest']: readonly string[],
+): Promise<CommandResult> {
   refuseMixed(options.node, wanted);
   const vault = await vaultMeant(shell, options);
   const { node } = await withOwnNode(shell, options, await listVaultNodes(vault));

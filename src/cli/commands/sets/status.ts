@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { getIntervalSeconds, getInitialSettings } from '../../../config/every.ts';
+import { getInitialSettings, getIntervalSeconds } from '../../../config/every.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode, SetNode } from '../../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../../config/order.ts';
@@ -16,7 +16,6 @@ import { chainStandingOf } from '../../../features/backup/chain/standing.ts';
 import { executionsOfAll } from '../../../features/backup/deployment.ts';
 import { haltOf } from '../../../features/backup/halts.ts';
 import { askedOr, inProgressOf, type Live, liveExecutions, withoutGone } from '../../../features/backup/in-progress.ts';
-import { withCache } from '../../../features/shared/cache.ts';
 import { listSourceWarnings } from '../../../features/backup/source-addresses.ts';
 import { type Standing, standingOf } from '../../../features/backup/standing.ts';
 import { upgradeSinceSet } from '../../../features/backup/synchronizer.ts';
@@ -24,6 +23,7 @@ import { isOff } from '../../../features/members/deliver-now.ts';
 import { lookAtMembers } from '../../../features/members/look.ts';
 import { leftOnServers } from '../../../features/restore/plan/left-databases.ts';
 import { behindByLog } from '../../../features/restore/plan/points.ts';
+import { withCache } from '../../../features/shared/cache.ts';
 import { type LoadedConfig, loadConfig } from '../../../features/shared/config.ts';
 import { createNodePorts } from '../../../features/shared/ledger-ports.ts';
 import { resolveUserPath } from '../../../features/shared/paths.ts';
@@ -32,10 +32,10 @@ import { openVault } from '../../../features/shared/vaults.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import { readCurrentSettings } from '../../../vault/chain/settings.ts';
 import { readVaultFormat } from '../../../vault/format.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { type ChainStatus, chainStatusNouns, chainStatusText, listChainWarnings } from '../../render/chain/status.ts';
 import { memberBrief, memberStatusNouns, unreadableNouns, unreadableText } from '../../render/members/members.ts';
 import { type NodeStatus, overdue, statusNouns, statusText } from '../../render/sets/status.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly watch?: boolean;
@@ -77,7 +77,11 @@ async function holdersOf(
   return holders.length === 0 ? {} : { holders };
 }
 
-async function statusNow(shell: CliContext, loaded: LoadedConfig, askOutside: ReturnType<typeof outside>): Promise<CommandResult> {
+async function statusNow(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  askOutside: ReturnType<typeof outside>,
+): Promise<CommandResult> {
   const { configFile: file, config, path } = loaded;
   const { mtime: configuredAt } = await stat(resolveUserPath(shell.cwd, file));
   const vault = await openVault(config.vault, path);
@@ -103,7 +107,11 @@ async function statusNow(shell: CliContext, loaded: LoadedConfig, askOutside: Re
     const unasked = live?.unasked ?? asked.unasked;
     const { last } = standing;
     nodes.push({
-      ...{ ...standing, everySeconds, enabled: node.enabled, configuredAt, inProgress: asked.answer },
+      ...standing,
+      everySeconds,
+      enabled: node.enabled,
+      configuredAt,
+      inProgress: asked.answer,
       ...(last && { age: classifySetAge(oldestOf(standing), now, getRestorePolicy(node)) }),
       ...(await askOutside(`${node.name}/${last?.value.seq}`, vault, node, last)),
       ...(unasked !== undefined && { unasked }),
@@ -125,7 +133,9 @@ async function statusNow(shell: CliContext, loaded: LoadedConfig, askOutside: Re
     exit: 0,
     code: unreadable.length + lost.length > 0 || told.some(({ damaged }) => damaged.length > 0) ? 'DAMAGED' : age,
     data: {
-      ...{ network: config.network, vault: vault.url, nodes: nodes.map((node) => statusNouns(node, now)) },
+      network: config.network,
+      vault: vault.url,
+      nodes: nodes.map((node) => statusNouns(node, now)),
       chains: chains.map((chain) => chainStatusNouns(chain, now)),
       members: [...standings.map(memberStatusNouns), ...unreadable.map(unreadableNouns)],
       warnings,

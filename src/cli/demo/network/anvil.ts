@@ -49,8 +49,17 @@ export interface Anvil {
  * no predeployed contract, and free gas.
  */
 const ONLY_TRANSACTIONS = [
-  ...['--accounts', '1', '--balance', '0', '--base-fee', '0', '--gas-price', '0'],
-  ...['--disable-default-create2-deployer', '--hardfork', 'cancun'],
+  '--accounts',
+  '1',
+  '--balance',
+  '0',
+  '--base-fee',
+  '0',
+  '--gas-price',
+  '0',
+  '--disable-default-create2-deployer',
+  '--hardfork',
+  'cancun',
 ];
 /** Blocks are final after two more. States stay in memory; otherwise anvil writes gigabytes to the home folder. */
 const ON_DEMAND = ['--no-mining', '--slots-in-an-epoch', '1', '--prune-history=64', '--silent'];

@@ -116,7 +116,13 @@ async function mineToHeight({ call }: Anvil, height: number): Promise<string> {
     if (number > 1) contract ??= await fetchContractAddress({ call });
     const payload = contract === undefined ? { data: COUNTER } : { to: contract };
     for (let nonce = first; nonce <= last; nonce += 1) {
-      await call('eth_sendTransaction', { from, ...payload, nonce: toHex(nonce), gas: toHex(200_000), gasPrice: '0x0' });
+      await call('eth_sendTransaction', {
+        from,
+        ...payload,
+        nonce: toHex(nonce),
+        gas: toHex(200_000),
+        gasPrice: '0x0',
+      });
     }
     await call('evm_mine', toHex(Number(GENESIS.timestamp) + number * BLOCK_SECONDS));
   }

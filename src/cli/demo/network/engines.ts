@@ -78,7 +78,8 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
 export async function startPgliteEngine(): Promise<PgliteEngine> {
   // Loaded lazily: PGlite is 24 MB, and most machines have PostgreSQL.
   const { PGlite } = await import('@electric-sql/pglite');
-  const [app, participant] = [await PGlite.create(), await PGlite.create()];
+  const app = await PGlite.create();
+  const participant = await PGlite.create();
   const stop = async () => void (await Promise.all([app.close(), participant.close()]));
   return { kind: 'pglite', app, participant, databases: { app, participant }, stop };
 }

@@ -3,7 +3,7 @@ import { type CausalLoad, startCausalLoad } from './causal-load.ts';
 import { createDemoDatabases, fillHistory } from './databases.ts';
 import type { Engine } from './engines.ts';
 import { type OAuthServer, startOAuthServer } from './oauth-server.ts';
-import { type DemoParticipant, createDemoParticipant } from './participant.ts';
+import { createDemoParticipant, type DemoParticipant } from './participant.ts';
 import { startValidatorEndpoint, type ValidatorEndpoint } from './validator-endpoint.ts';
 
 export interface NetworkOptions {

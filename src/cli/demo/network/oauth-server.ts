@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject, randomUUID, sign, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { readRequestBody, listenOnLoopback, sendJson } from './loopback-server.ts';
+import { listenOnLoopback, readRequestBody, sendJson } from './loopback-server.ts';
 
 interface OAuthOptions {
   readonly clientId: string;
@@ -38,14 +38,17 @@ export async function startOAuthServer(options: OAuthOptions): Promise<OAuthServ
     const expiresIn = options.expiresInSeconds ?? 3600;
     const subject = options.subject ?? `${options.clientId}@clients`;
     const claims = { iss: issuer, sub: subject, aud: options.audience, iat: seconds, exp: seconds + expiresIn };
-    const token = options.tokens === 'opaque' ? randomUUID() : signJwt(privateKey, keyId, { ...claims, jti: randomUUID() });
+    const token =
+      options.tokens === 'opaque' ? randomUUID() : signJwt(privateKey, keyId, { ...claims, jti: randomUUID() });
     expiryByToken.set(token, (seconds + expiresIn) * 1000);
     return { access_token: token, token_type: 'Bearer', expires_in: expiresIn };
   };
 
   const server = await listenOnLoopback((request, response) => {
     const jwks = { keys: [{ ...publicKey.export({ format: 'jwk' }), kid: keyId, use: 'sig', alg: 'RS256' }] };
-    handleRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() => response.destroy());
+    handleRequest(request, response, { issuer: server.origin, jwks, options, issue: issueToken }).catch(() =>
+      response.destroy(),
+    );
   });
   return {
     issuer: server.origin,
@@ -80,7 +83,10 @@ async function handleRequest(request: IncomingMessage, response: ServerResponse,
   if (route !== 'POST /oauth/token') return sendJson(response, 404, { error: 'not_found' });
   const form = new URLSearchParams(await readRequestBody(request));
   const client = parseClientCredentials(request.headers.authorization, form);
-  if (!isEqualInConstantTime(client.id, context.options.clientId) || !isEqualInConstantTime(client.secret, context.options.clientSecret)) {
+  if (
+    !isEqualInConstantTime(client.id, context.options.clientId) ||
+    !isEqualInConstantTime(client.secret, context.options.clientSecret)
+  ) {
     return sendJson(response, 401, { error: 'invalid_client' });
   }
   if (form.get('grant_type') !== 'client_credentials')
@@ -101,7 +107,8 @@ function parseClientCredentials(header: string | undefined, form: URLSearchParam
 }
 
 function isEqualInConstantTime(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)];
+  const left = Buffer.from(a);
+  const right = Buffer.from(b);
   return left.length === right.length && timingSafeEqual(left, right);
 }
 

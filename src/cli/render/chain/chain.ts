@@ -1,13 +1,13 @@
+import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import {
   type ChainStatus,
+  getChainStatus,
   type HistoryExpectation,
   type HistoryProblem,
   resolveLastBlockHash,
-  getChainStatus,
 } from '../../../protocols/ethereum/history.ts';
 import type { ChainFileReport, ChainProblem } from '../../../protocols/ethereum/report.ts';
 import type { CommittedRange } from '../../../protocols/ethereum/seals/verify-seals.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { committedText, neverSealed } from './seals.ts';
 
 export interface ChainVerified {
@@ -22,8 +22,13 @@ export interface ChainVerified {
 /** The history for programs: both ends, totals, and each file with its problems. */
 export function chainNouns({ reports, problems, status, expected, ranges }: ChainVerified): Record<string, unknown> {
   const files = reports.map((report, at) => ({
-    ...{ file: report.file, compression: report.compression, bytes: report.bytes, blocks: report.blocks },
-    ...{ transactions: report.transactions, unchecked: report.unchecked, rules: report.rules },
+    file: report.file,
+    compression: report.compression,
+    bytes: report.bytes,
+    blocks: report.blocks,
+    transactions: report.transactions,
+    unchecked: report.unchecked,
+    rules: report.rules,
     first: report.first ?? null,
     last: lastOf(report, reports[at + 1]?.first?.parentHash ?? expected.head),
     problems: problemsOf(report, problems),
@@ -34,14 +39,13 @@ export function chainNouns({ reports, problems, status, expected, ranges }: Chai
     status,
     first: files[0]?.first ?? null,
     last: files.at(-1)?.last ?? null,
-    ...{ blocks: sum((each) => each.blocks), transactions: sum((each) => each.transactions) },
-    ...{
-      bytes: sum((each) => each.bytes),
-      rules: rulesOf(reports),
-      uncheckedSeals: uncheckedSeals(rulesOf(reports), ranges),
-      ...(ranges && { committed: ranges.map((range) => ({ ...range, never: neverSealed(range) })) }),
-      files,
-    },
+    blocks: sum((each) => each.blocks),
+    transactions: sum((each) => each.transactions),
+    bytes: sum((each) => each.bytes),
+    rules: rulesOf(reports),
+    uncheckedSeals: uncheckedSeals(rulesOf(reports), ranges),
+    ...(ranges && { committed: ranges.map((range) => ({ ...range, never: neverSealed(range) })) }),
+    files,
   };
 }
 
@@ -73,7 +77,10 @@ export function chainText(verified: ChainVerified): string[] {
     '',
     ...formatTable([
       ['first', firstText(reports[0], expected.after)],
-      ['last', last?.last === undefined ? 'unknown' : `${last.last.number}, ${resolveLastBlockHash(last.last, expected.head)}`],
+      [
+        'last',
+        last?.last === undefined ? 'unknown' : `${last.last.number}, ${resolveLastBlockHash(last.last, expected.head)}`,
+      ],
       ['hashed by', rulesText(rulesOf(reports))],
       ...uncheckedText(reports),
     ]),

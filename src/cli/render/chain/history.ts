@@ -1,5 +1,5 @@
-import { getCanonicalRecords, type History } from '../../../vault/chain/history.ts';
 import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { getCanonicalRecords, type History } from '../../../vault/chain/history.ts';
 
 export function historyText(node: string, vault: string, found: History): string[] {
   const files = getCanonicalRecords(found);

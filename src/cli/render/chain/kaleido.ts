@@ -35,7 +35,10 @@ export function kaleidoHistory({ entries, head }: History): KaleidoHistory {
 
 function entryOf({ record: { value }, canonical }: HistoryEntry): KaleidoEntry {
   return {
-    ...{ file: value.file.name, date: value.exportedAt, canonical_chain: canonical, raftSwapFile: false },
+    file: value.file.name,
+    date: value.exportedAt,
+    canonical_chain: canonical,
+    raftSwapFile: false,
     start_block: { block: value.start.number, hash: value.start.hash, parent_hash: value.start.parentHash },
     end_block: { block: value.end.number, hash: value.end.hash, parent_hash: endParent(value) },
   };

@@ -12,8 +12,17 @@ export function chainPlanNouns({ node, everySeconds, next }: ChainPlan): object 
   const { name, client, agreement, confirmations, blocksPerFile, compression } = node;
   const validators = node.validators.map((each) => each.name);
   return {
-    ...{ node: name, protocol: node.protocol, client, everySeconds, rpoSeconds: everySeconds, next },
-    ...{ validators, agreement, confirmations, blocksPerFile, compression },
+    node: name,
+    protocol: node.protocol,
+    client,
+    everySeconds,
+    rpoSeconds: everySeconds,
+    next,
+    validators,
+    agreement,
+    confirmations,
+    blocksPerFile,
+    compression,
   };
 }
 

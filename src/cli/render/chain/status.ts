@@ -1,8 +1,8 @@
 import { FILES_PER_RUN, hasReachedFileLimit } from '../../../core/chain/chain.ts';
 import { describeBacklog, describeReplacement, REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
 import type { ChainStanding } from '../../../features/backup/chain/standing.ts';
-import { drillText, overdue, overdueText, secondsSince } from '../sets/status.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { drillText, overdue, overdueText, secondsSince } from '../sets/status.ts';
 
 export interface ChainStatus extends ChainStanding {
   readonly everySeconds: number;
@@ -15,7 +15,13 @@ export function chainStatusNouns(chain: ChainStatus, now: Date): object {
   const { backlog, recoveryPoint, replaced } = chain;
   const [lease] = running;
   return {
-    ...{ node, enabled, everySeconds, files, bytes, orphaned, overdue: overdue(chain, now) },
+    node,
+    enabled,
+    everySeconds,
+    files,
+    bytes,
+    orphaned,
+    overdue: overdue(chain, now),
     last:
       last === undefined
         ? null

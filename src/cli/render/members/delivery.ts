@@ -1,6 +1,6 @@
+import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { unreadableNouns, unreadableText } from './members.ts';
 
 const MEANING: Readonly<Record<DeliveryEnd['outcome'], string>> = {

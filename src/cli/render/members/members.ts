@@ -1,10 +1,10 @@
 import { getErrorMessage } from '../../../core/errors.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { SignedDocument } from '../../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 const placeOf = ({ destination }: Member): string => {
   if (destination === null) return 'no destination yet';
@@ -15,7 +15,9 @@ const placeOf = ({ destination }: Member): string => {
 
 /** `signature`: DER in base64, over the canonical form of `document`, whose SHA-256 is `sha256`. */
 export const signedNouns = ({ key, sha256, value, signature }: SignedDocument<unknown>): object => ({
-  ...{ key, sha256, document: value },
+  key,
+  sha256,
+  document: value,
   signature: Buffer.from(signature).toString('base64'),
 });
 

@@ -1,5 +1,10 @@
 import { buildMemberBucketPolicy } from '../../../core/members/policy.ts';
-import { toMemberAccess, type MemberBucketSpec, buildMemberCloudFormation, type AwsLocation } from '../../../core/members/template.ts';
+import {
+  type AwsLocation,
+  buildMemberCloudFormation,
+  type MemberBucketSpec,
+  toMemberAccess,
+} from '../../../core/members/template.ts';
 import { memberTerraform } from './terraform.ts';
 
 /** The tools that there are templates for. */

@@ -1,11 +1,11 @@
-import { buildMemberKeyPolicy, buildMemberBucketPolicy } from '../../../core/members/policy.ts';
+import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '../../../core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
-  toMemberAccess,
+  describeKey,
   getAccountRegionalPrefix,
   getMemberBucketName,
-  describeKey,
   type MemberBucketSpec,
+  toMemberAccess,
 } from '../../../core/members/template.ts';
 import { block, expression, type HclBody, jsonencode } from './hcl.ts';
 
@@ -29,8 +29,10 @@ export function memberTerraform(spec: MemberBucketSpec): string[] {
   const resources = {
     ...(spec.key === 'new' && {
       aws_kms_key: {
-        ...{ description: describeKey(spec), enable_key_rotation: true },
-        ...{ policy: jsonencode(buildMemberKeyPolicy(access, HERE)), lifecycle: KEPT },
+        description: describeKey(spec),
+        enable_key_rotation: true,
+        policy: jsonencode(buildMemberKeyPolicy(access, HERE)),
+        lifecycle: KEPT,
       },
     }),
     ...bucketResources(spec, access.keyArn),

@@ -14,7 +14,12 @@ export interface ChainPlanned {
 }
 
 export const chainPlanNouns = ({ plan, file, genesis }: ChainPlanned): Record<string, unknown> => ({
-  ...{ file, set: plan.set, manifest: plan.manifest, head: plan.head, genesis: genesis ?? plan.genesis ?? null, plan },
+  file,
+  set: plan.set,
+  manifest: plan.manifest,
+  head: plan.head,
+  genesis: genesis ?? plan.genesis ?? null,
+  plan,
 });
 
 /** Most commands that are shown. The plan file has all of them. */
@@ -42,12 +47,15 @@ export function chainPlanText({ plan, file, genesis, now, apply }: ChainPlanned)
     ),
     ...list('Not in the files; get it from another place:', plan.notInFiles),
     ...list('Beware:', plan.hazards),
-    ...['', 'If the client is installed:', `  ${apply}`],
+    '',
+    'If the client is installed:',
+    `  ${apply}`,
     ...commands('By hand:', steps.slice(0, SHOWN)),
     ...(more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
     ...list('And afterwards:', plan.after),
     ...renderStart(plan.start),
-    ...['', `Written to ${file}. Nothing has been changed.`],
+    '',
+    `Written to ${file}. Nothing has been changed.`,
   ];
 }
 

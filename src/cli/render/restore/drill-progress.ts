@@ -1,6 +1,6 @@
 import type { DrillOptions } from '../../../features/restore/apply/drill.ts';
-import type { CliContext } from '../../command.ts';
 import { formatBytes, formatMilliseconds } from '../../../features/shared/format.ts';
+import type { CliContext } from '../../command.ts';
 
 /** Prints a line after each step, and during long ones. */
 const NOTE_EVERY_BYTES = 2 ** 28;

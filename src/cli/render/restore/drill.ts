@@ -4,8 +4,14 @@ import { formatMilliseconds, formatTable } from '../../../features/shared/format
 
 /** `record`: key of the signed record; null if there is none. */
 export const drillNouns = (result: DrillResult, record: string | null): Record<string, unknown> => ({
-  ...{ set: result.set, manifest: result.manifest, outcome: result.outcome, steps: result.steps },
-  ...{ rtoMilliseconds: result.rtoMilliseconds, startedAt: result.startedAt, endedAt: result.endedAt, record },
+  set: result.set,
+  manifest: result.manifest,
+  outcome: result.outcome,
+  steps: result.steps,
+  rtoMilliseconds: result.rtoMilliseconds,
+  startedAt: result.startedAt,
+  endedAt: result.endedAt,
+  record,
 });
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
@@ -25,7 +31,12 @@ export function drillText(
   return [
     `${set} ${VERDICTS[outcome]}.`,
     ...formatTable(
-      steps.map(({ name, outcome: how, milliseconds, text }) => [`  ${name}`, how, formatMilliseconds(milliseconds), text]),
+      steps.map(({ name, outcome: how, milliseconds, text }) => [
+        `  ${name}`,
+        how,
+        formatMilliseconds(milliseconds),
+        text,
+      ]),
     ),
     ...(closed.length > 0 ? [`Not opened: ${closed.join(' and ')}. The drill says nothing of what is in there.`] : []),
     ...(outcome === 'passed' ? [recoveryText(rtoMilliseconds, where)] : []),

@@ -20,7 +20,9 @@ export function failoverText({ plan, judged, file, check, repair }: ShownFailove
   const { forks, open, compared } = judged;
   const lines = [
     `Failover of ${plan.network} to the standbys`,
-    ...formatTable(plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, positionText(reading), describeOldServer(gone)])),
+    ...formatTable(
+      plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, positionText(reading), describeOldServer(gone)]),
+    ),
     ...list(
       'The network would fork:',
       forks.map(({ text }) => text),

@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { type FenceEvidence, type Statement, formatStatement } from '../../../core/restore/takeover.ts';
+import { type FenceEvidence, formatStatement, type Statement } from '../../../core/restore/takeover.ts';
 import { isIncomplete, type PutBack } from '../../../features/restore/apply/running-node.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { commands, list } from './restore.ts';

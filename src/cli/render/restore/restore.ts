@@ -1,5 +1,5 @@
 import type { PassedOver } from '../../../core/restore/choose-set.ts';
-import { type LeftOut, isMissingRequiredObject } from '../../../core/restore/left-out.ts';
+import { isMissingRequiredObject, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command, RestorePlan, Target } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
@@ -12,8 +12,8 @@ import type { NamesNow } from '../../../features/restore/apply/names-now.ts';
 import type { Preview } from '../../../features/restore/apply/preview.ts';
 import type { Undone } from '../../../features/restore/apply/undo.ts';
 import type { OtherNode } from '../../../features/restore/plan/network/vault-nodes.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
 import { formatAge, formatBytes, formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
 
 export interface Planned {
   readonly plan: RestorePlan;
@@ -54,20 +54,18 @@ export const planNouns = ({
   apply,
   until,
 }: Planned): Record<string, unknown> => ({
-  ...{
-    file,
-    set: plan.set,
-    manifest: plan.manifest,
-    bytes: bytesProof(full),
-    misfits,
-    ...(network && { otherNodes: network.otherNodes, outside: network.outside }),
-    passedOver,
-    plan,
-    ...(approve !== undefined && { approve }),
-    apply,
-    usableUntil: until,
-    ...(drill && { drilled: { set: drill.set, at: drill.endedAt, rtoMilliseconds: drill.rtoMilliseconds } }),
-  },
+  file,
+  set: plan.set,
+  manifest: plan.manifest,
+  bytes: bytesProof(full),
+  misfits,
+  ...(network && { otherNodes: network.otherNodes, outside: network.outside }),
+  passedOver,
+  plan,
+  ...(approve !== undefined && { approve }),
+  apply,
+  usableUntil: until,
+  ...(drill && { drilled: { set: drill.set, at: drill.endedAt, rtoMilliseconds: drill.rtoMilliseconds } }),
 });
 
 const bytesProof = (full: boolean): string => (full ? 'proved' : 'not read; apply proves them while it restores');

@@ -1,6 +1,6 @@
+import { formatAge } from '../../../features/shared/format.ts';
 import { formatCreatableLines } from '../../../protocols/canton-users/compare.ts';
 import type { RestoreUsersResult } from '../../../protocols/canton-users/restore-users.ts';
-import { formatAge } from '../../../features/shared/format.ts';
 import { list } from './restore.ts';
 
 export interface UsersTold extends RestoreUsersResult {

@@ -7,10 +7,21 @@ import { identitiesNoun, identitiesRows } from './identities.ts';
 export function backupNouns({ outcome, set, manifest: { value, sha256 }, vault }: BackupResult): object {
   const { node, seq, slot, fence, reason, sealedAt, verdict, waves, spreadSeconds, components } = value;
   return {
-    ...{ outcome, set, node, seq, slot, fence, reason, sealedAt, manifest: sha256, vault: vault.url },
+    outcome,
+    set,
+    node,
+    seq,
+    slot,
+    fence,
+    reason,
+    sealedAt,
+    manifest: sha256,
+    vault: vault.url,
     verdict: verdict.status,
     ...(verdict.status === 'unknown' ? { reasons: verdict.reasons } : {}),
-    ...{ comparisons: verdict.comparisons, waves, spreadSeconds },
+    comparisons: verdict.comparisons,
+    waves,
+    spreadSeconds,
     components: components.map(({ component, role, artifacts }) => ({ component, role, artifacts })),
     bytes: getSetBytes(value),
     ...identitiesNoun(value),

@@ -2,8 +2,8 @@ import { getComponentBytes } from '../../../core/sets/chunks.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureEvent } from '../../../features/backup/capture/captures.ts';
-import type { ProgressView } from '../progress.ts';
 import { formatBytes, formatSeconds } from '../../../features/shared/format.ts';
+import type { ProgressView } from '../progress.ts';
 
 /** Shows the progress of captures. */
 export function captureProgress(

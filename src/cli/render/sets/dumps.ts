@@ -1,6 +1,6 @@
 import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
-import type { DumpedNode, DumpsVerdict } from '../../../features/verify/check-dumps.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import type { DumpedNode, DumpsVerdict } from '../../../features/verify/check-dumps.ts';
 
 export const dumpsNouns = (nodes: readonly DumpedNode[], verdict: DumpsVerdict): Record<string, unknown> => ({
   dumps: nodes.map(({ about, reading: { status: _, ...reading } }) => ({ dump: about, ...reading })),

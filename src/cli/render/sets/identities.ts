@@ -1,4 +1,9 @@
-import { findIdentitiesAbsence, describeAbsenceLoss, describeAbsence, getIdentitiesState } from '../../../core/sets/absent-identities.ts';
+import {
+  describeAbsence,
+  describeAbsenceLoss,
+  findIdentitiesAbsence,
+  getIdentitiesState,
+} from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 
 type Told = Pick<Manifest, 'components' | 'facts'>;

@@ -2,13 +2,13 @@ import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
-import { type Keep, formatRetention } from '../../../core/snapshots/budget.ts';
+import { formatRetention, type Keep } from '../../../core/snapshots/budget.ts';
 import { snapshotSources } from '../../../features/backup/snapshot-sources.ts';
 import { archivedServer } from '../../../features/restore/plan/wal/servers.ts';
 import type { LoadedConfig } from '../../../features/shared/config.ts';
+import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { PreparedNode } from '../../../features/shared/nodes.ts';
 import type { LiveSet, RetentionPlan } from '../../../vault/sets/retain.ts';
-import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 export interface NodePlan {
   readonly prepared: PreparedNode;
@@ -21,15 +21,29 @@ export interface NodePlan {
   readonly warnings: readonly string[];
 }
 
-export function planNouns({ config }: LoadedConfig, vault: string, nodes: readonly NodePlan[]): Record<string, unknown> {
+export function planNouns(
+  { config }: LoadedConfig,
+  vault: string,
+  nodes: readonly NodePlan[],
+): Record<string, unknown> {
   return {
-    ...{ network: config.network, vault, encrypted: encryptedFor(config) },
+    network: config.network,
+    vault,
+    encrypted: encryptedFor(config),
     nodes: nodes.map(({ prepared: { node, plan }, everySeconds, calls, retained = [], warnings }) => ({
-      ...{ node: node.name, protocol: node.protocol, everySeconds, rpoSeconds: everySeconds },
+      node: node.name,
+      protocol: node.protocol,
+      everySeconds,
+      rpoSeconds: everySeconds,
       ...(snapshotSources(node).length > 0 && { rpoByLogSeconds: LOG_BEHIND_SECONDS }),
-      ...{ waves: plan.waves, order: plan.order, reasons: plan.reasons, calls: Object.fromEntries(calls) },
+      waves: plan.waves,
+      order: plan.order,
+      reasons: plan.reasons,
+      calls: Object.fromEntries(calls),
       retention: retained.map(({ set, keep, reasons }) => ({
-        ...{ set: set.stored.id, keep, reasons },
+        set: set.stored.id,
+        keep,
+        reasons,
         ...(set.snapshots.size > 0 && { snapshots: namesOf(set) }),
       })),
       warnings,

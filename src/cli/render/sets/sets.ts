@@ -1,16 +1,23 @@
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
-import { isReadable, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
 import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { isReadable, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
 import { identitiesNoun } from './identities.ts';
 
 /** A set in a list for programs. */
 export function setBrief({ id, manifest, tombstone }: StoredSet, signature?: Signature): object {
   const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
   return {
-    ...{ set: id, node, seq, slot, fence, reason, sealedAt, verdict: verdict.status },
+    set: id,
+    node,
+    seq,
+    slot,
+    fence,
+    reason,
+    sealedAt,
+    verdict: verdict.status,
     state: tombstone === undefined ? 'kept' : 'expired',
     bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),

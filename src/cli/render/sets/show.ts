@@ -1,10 +1,10 @@
-import { findIdentitiesAbsence, isAbsenceField, isAbsence } from '../../../core/sets/absent-identities.ts';
+import { findIdentitiesAbsence, isAbsence, isAbsenceField } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
-import type { readReceipts, StoredSet } from '../../../vault/manifests.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import type { readReceipts, StoredSet } from '../../../vault/manifests.ts';
 import { identitiesRows } from './identities.ts';
 import { setBrief } from './sets.ts';
 
@@ -70,7 +70,9 @@ function componentText(component: string, role: string, receipts: Receipts): str
 }
 
 const fileText = (artifact: Artifact, notes: EndReceipt['notes']): string => {
-  const stored = isChunked(artifact) ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored') : artifact.size;
+  const stored = isChunked(artifact)
+    ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored')
+    : artifact.size;
   return `${artifact.key}, ${formatBytes(stored)} of ${formatBytes(artifact.plain.size)}`;
 };
 

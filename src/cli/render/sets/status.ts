@@ -7,9 +7,9 @@ import type { Lease } from '../../../core/sets/manifest.ts';
 import type { InProgress } from '../../../features/backup/in-progress.ts';
 import type { Standing } from '../../../features/backup/standing.ts';
 import type { Removable } from '../../../features/restore/plan/left-databases.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { leftRows } from '../restore/left-databases.ts';
-import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { identitiesNoun, identitiesRows } from './identities.ts';
 
 export interface NodeStatus extends Standing {
@@ -65,13 +65,18 @@ export function statusNouns(node: NodeStatus, now: Date): object {
   const { last, capturedAt, running, failed, drill, damaged, inProgress, unasked } = node;
   const ages = Object.entries(capturedAt).map(([component, at]) => [component, secondsSince(at, now)]);
   return {
-    ...{ node: node.node, enabled: node.enabled, everySeconds: node.everySeconds, kept: node.kept },
+    node: node.node,
+    enabled: node.enabled,
+    everySeconds: node.everySeconds,
+    kept: node.kept,
     overdue: overdue(node, now),
     last:
       last === undefined
         ? null
         : {
-            ...{ set: `${last.value.node}/${last.value.seq}`, slot: last.value.slot, sealedAt: last.value.sealedAt },
+            set: `${last.value.node}/${last.value.seq}`,
+            slot: last.value.slot,
+            sealedAt: last.value.sealedAt,
             verdict: last.value.verdict.status,
             ...identitiesNoun(last.value),
             ...(node.age && { age: node.age }),
@@ -198,7 +203,8 @@ export function drillText(drill: DrillRecord, now: Date): string {
     const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
     return `${ended}: ${name}: ${text}`;
   }
-  const took = rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
+  const took =
+    rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
   const closed = listUnopenedComponents(drill);
   return [ended, took, ...(closed.length === 0 ? [] : [`not opened: ${closed.join(' and ')}`])].join(', ');
 }

@@ -1,6 +1,6 @@
 import { defineError } from '../../../core/errors.ts';
 import { NodeName } from '../../../core/names.ts';
-import { type Followed, buildFollowedNotes } from '../../../core/sets/following.ts';
+import { buildFollowedNotes, type Followed } from '../../../core/sets/following.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
 import type { LocalCapture } from './captures.ts';

@@ -1,4 +1,4 @@
-import type { QueryFacts, CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
+import type { CaptureOrder, Clock, Encryption, QueryFacts } from '../../../core/ports.ts';
 import { buildEncryptionNote, buildKeyNotes } from '../../../core/rotation/node-keys.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -66,7 +66,10 @@ export async function takeDatabase(
   const readPositions = positionsOf(protocol, order, registered);
   let keys: Readonly<Record<string, string>> = {};
   const captured = await dumper.dump(order.component, source, {
-    ...{ environment: env, clock, signal, onProgress: progress },
+    environment: env,
+    clock,
+    signal,
+    onProgress: progress,
     ...(opened && { opened }),
     readPositions: async (ask) => {
       const reading = await readPositions(ask);

@@ -1,12 +1,12 @@
 import { link, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
+import { defineError, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import { getErrorCode, translateDiskErrors } from '../../../local/disk-errors.ts';
-import { isLocalHolderDead, createHolderId } from '../../../local/holder.ts';
-import type { StoppableService, ServicePorts } from '../../../protocols/fetched.ts';
+import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
+import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
 /** Says on this machine's disk that a service is stopped for a capture, so that the next process can start it. */
 const HaltNote = z.strictObject({

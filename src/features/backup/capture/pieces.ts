@@ -7,12 +7,12 @@ import { sha256 } from '../../../io/digest.ts';
 import { withoutNewSpaceGrowth } from '../../../io/new-space.ts';
 import type { ArtifactChunk } from '../../../protocols/fetched.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { parseDocument } from '../../../vault/documents.ts';
 import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { type CapturePorts, type Form, storedAs, type TakenOrder } from './database-capture.ts';
 
 type StoredPiece = ChunkList['pieces'][number];
@@ -71,7 +71,8 @@ export async function storePieces(
   pieces: Iterable<ArtifactChunk>,
   { earlier, recipients, onBytes, onStored, ...form }: PiecesForm,
 ): Promise<Artifact> {
-  let [read, bytesAdded] = [0, 0];
+  let read = 0;
+  let bytesAdded = 0;
   const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredPiece> => {
     const known = same === undefined ? undefined : earlier.get(same);
     if (known !== undefined) {

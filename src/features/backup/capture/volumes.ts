@@ -2,8 +2,8 @@ import { Instant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { queryValue, openSession } from '../../../io/postgres/sessions/session.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { openSession, queryValue } from '../../../io/postgres/sessions/session.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
@@ -22,7 +22,11 @@ export async function beginClaim(
   volume: ClaimedVolume,
   { attempt, environment, signal, onBegun }: VolumeSnapshotContext,
 ): ReturnType<typeof beginVolumeSnapshot> {
-  const snapshot = await beginVolumeSnapshot({ ...volume, attempt }, createKubectl(volume, environment, signal), signal);
+  const snapshot = await beginVolumeSnapshot(
+    { ...volume, attempt },
+    createKubectl(volume, environment, signal),
+    signal,
+  );
   onBegun(snapshot);
   return snapshot;
 }
@@ -61,7 +65,9 @@ export async function storeVolume(
   const file = await snapshot.waitUntilReady(reading, (message) => progress({ bytes: 0, message }));
   const form = { name: '.json', content: snapshot.content, signal };
   return {
-    ...{ startedAt: at, artifacts: [await storeCapture(ports, order, once(file.bytes), form)], reading },
+    startedAt: at,
+    artifacts: [await storeCapture(ports, order, once(file.bytes), form)],
+    reading,
     endedAt: Instant.parse(ports.clock.now().toISOString()),
     versions: { server: extractVersion(serverVersion) },
     notes: { ...file.notes, ...notes, ...buildEncryptionNote(ports.encryption) },

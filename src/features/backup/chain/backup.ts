@@ -1,9 +1,9 @@
-import { formatBytes, formatTable } from '../../shared/format.ts';
-import type { CommandResult, CliContext } from '../../../cli/command.ts';
+import type { CliContext, CommandResult } from '../../../cli/command.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { type BlockRange, type ChainManifest, type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
 import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { formatBytes, formatTable } from '../../shared/format.ts';
 import { listKeyWarnings } from '../../shared/signing-keys.ts';
 import { startStoppedFirst } from '../halts.ts';
 import type { BackupRequest } from '../run-backup.ts';
@@ -64,7 +64,8 @@ async function outcomeOf(
 
 /** The progress of a run. */
 export const chainProgress = (to: Pick<CliContext, 'note'>): Pick<ChainWorld, 'onNews' | 'onBlocks'> => ({
-  ...{ onNews: teller(to), onBlocks: counter(to) },
+  onNews: teller(to),
+  onBlocks: counter(to),
 });
 
 /** Prints a line for each step of the run. */
@@ -97,7 +98,11 @@ function recordsOf({ records }: ChainManifest, { entries }: History): ChainRecor
 }
 
 export const fileNouns = ({ file, start, end, transactions }: ChainRecord): object => ({
-  ...{ ...file, start, end, blocks: end.number - start.number + 1, transactions },
+  ...file,
+  start,
+  end,
+  blocks: end.number - start.number + 1,
+  transactions,
 });
 
 function nounsOf(
@@ -106,10 +111,19 @@ function nounsOf(
 ): Record<string, unknown> {
   const { node, seq, slot, fence, reason, sealedAt, head, orphaned } = value;
   return {
-    ...{ outcome, node, seq, slot, fence, reason, sealedAt, manifest: sha256, vault: vault.url, head },
+    outcome,
+    node,
+    seq,
+    slot,
+    fence,
+    reason,
+    sealedAt,
+    manifest: sha256,
+    vault: vault.url,
+    head,
     files: recordsOf(value, history).map(fileNouns),
     orphaned: orphaned.map(({ key }) => key),
-    ...{ historyFiles: getCanonicalRecords(history).length },
+    historyFiles: getCanonicalRecords(history).length,
   };
 }
 

@@ -11,16 +11,16 @@ import {
   type Evidence,
   HistoryDamaged,
 } from '../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { defineError } from '../../../core/errors.ts';
 import { Fence, Instant, Slot } from '../../../core/names.ts';
 import { toSlot } from '../../../core/schedule.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { openDecompressed } from '../../../io/decompressed-file.ts';
 import { noEncryption } from '../../../io/no-encryption.ts';
 import { readTextFile } from '../../../io/text-file.ts';
-import { isHolderDead, createHolderId } from '../../../local/holder.ts';
-import { splitBlocks } from '../../../protocols/ethereum/blocks/split-blocks.ts';
+import { createHolderId, isHolderDead } from '../../../local/holder.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '../../../protocols/ethereum/blocks/split-blocks.ts';
 import {
   type ExpectedRange,
   type VerifiedRange,
@@ -30,7 +30,7 @@ import {
 import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
-import { type StoredDigest, openChainFile } from '../../../vault/chain/file.ts';
+import { openChainFile, type StoredDigest } from '../../../vault/chain/file.ts';
 import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
 import { requireAgreement } from '../../../vault/chain/run-records.ts';
 import { sealHistory } from '../../../vault/chain/seal-history.ts';
@@ -47,10 +47,7 @@ import { slotRunning } from '../run-backup.ts';
 import { chainSourceOf } from './source.ts';
 
 /** The node has a history already, so no other one can be imported. */
-export class HistoryExists extends LedgerholdError {
-  override readonly name = 'HistoryExists';
-  readonly kind = 'refused';
-}
+export const HistoryExists = defineError('HistoryExists', 'refused');
 
 export interface Imported {
   readonly manifest: Document<ChainManifest>;
@@ -95,7 +92,14 @@ export async function importHistory(
   try {
     const value: ChainAgreement = {
       format: 'ledgerhold/chain-agreement/1',
-      ...{ network, node: node.name, slot, fence, after: 0, base: null, orphaned: [], evidence },
+      network,
+      node: node.name,
+      slot,
+      fence,
+      after: 0,
+      base: null,
+      orphaned: [],
+      evidence,
     };
     await putDocument(vault, getAgreementKey(attempt), value);
     const agreement = await requireAgreement(vault, attempt);
@@ -198,10 +202,16 @@ async function importFile(entry: Entry, folder: string, world: World): Promise<D
   const found = await storeOrAdopt(splitBlocks(opened.bytes(() => {})), { name, compression }, expected, world);
   const record = ChainRecord.parse({
     format: 'ledgerhold/chain-record/1',
-    ...{ network: run.network, node: node.name, slot: run.slot, client: node.client, evidence },
+    network: run.network,
+    node: node.name,
+    slot: run.slot,
+    client: node.client,
+    evidence,
     file: { name, ...found.lying, compression, blockBytes: found.range.blockBytes },
-    ...{ start: found.range.start, end: found.range.end },
-    ...{ transactions: found.range.transactions, rules: found.range.rules },
+    start: found.range.start,
+    end: found.range.end,
+    transactions: found.range.transactions,
+    rules: found.range.rules,
     exportedAt: Instant.parse(clock.now().toISOString()),
   });
   await putDocument(vault, key, record);

@@ -3,7 +3,7 @@ import { type BlockRange, ChainManifest, ChainRun, hasReachedFileLimit } from '.
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { isHolderDead, createHolderId } from '../../../local/holder.ts';
+import { createHolderId, isHolderDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { type Document, readDocument } from '../../../vault/documents.ts';
 import { getChainManifestKey } from '../../../vault/layout.ts';
@@ -50,8 +50,13 @@ export async function runChain(
     warn,
   });
   const ports = {
-    ...{ vault, clock, holderGone: isHolderDead, signer: await openVaultSigner(loaded, vault), onBlocks },
-    ...{ openChain: async () => source, blocksPerFile: () => node.blocksPerFile },
+    vault,
+    clock,
+    holderGone: isHolderDead,
+    signer: await openVaultSigner(loaded, vault),
+    onBlocks,
+    openChain: async () => source,
+    blocksPerFile: () => node.blocksPerFile,
   };
   const workflow = createChainRuntime(await workflowDefinition('chain'), ports, onNews);
   const { claimChainSlot, sealChain } = await workflow(run, { executionId: createHolderId(), signal });

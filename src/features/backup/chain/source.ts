@@ -31,7 +31,11 @@ async function addressesOf(loaded: LoadedConfig, node: EthereumNode): Promise<Ch
 }
 
 /** Rejects with `SecretMissing`. */
-export async function readAddress({ secrets }: LoadedConfig, name: string, { rpc, auth }: RpcNode): Promise<RpcAddress> {
+export async function readAddress(
+  { secrets }: LoadedConfig,
+  name: string,
+  { rpc, auth }: RpcNode,
+): Promise<RpcAddress> {
   const read = async (value: string | Secret) => (typeof value === 'string' ? value : await readSecret(value, secrets));
   return { name, url: await read(rpc), ...(auth !== undefined && { auth: await readAuth(auth, read) }) };
 }

@@ -1,15 +1,15 @@
 import type { ChainManifest } from '../../../core/chain/chain.ts';
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
 import { type Backlog, getRecoveryPoint, type Replacement } from '../../../core/chain/observations.ts';
-import { type Finding, createViolation } from '../../../core/proof.ts';
+import { createViolation, type Finding } from '../../../core/proof.ts';
 import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
 import { readObservations, readReplacement } from '../../../vault/chain/observations.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { newestLeases, readDrills, type Standing } from '../standing.ts';
 
 /** The state of a chain's backup, read from the vault. */
@@ -47,7 +47,11 @@ export async function chainStandingOf(vault: Vault, node: string, now: Date): Pr
   const [newest] = leases;
   const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
   return {
-    ...{ node, last: head, files: files.length, orphaned: entries.length - files.length, damaged },
+    node,
+    last: head,
+    files: files.length,
+    orphaned: entries.length - files.length,
+    damaged,
     ...(await readDrills(vault, node, damaged)),
     backlog,
     recoveryPoint: head && getRecoveryPoint(head.value.sealedAt, backlog),

@@ -19,7 +19,7 @@ import type { Run } from '../../../core/sets/run.ts';
 import type { OutputsOf } from '../../../core/step.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
-import { defineLocalStep, type RunOptions, type RuntimeEvent, createRuntime } from './runtime.ts';
+import { createRuntime, defineLocalStep, type RunOptions, type RuntimeEvent } from './runtime.ts';
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {

@@ -2,7 +2,7 @@ import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-l
 import { type AllowedMachine, findReachableStates, type State, type States } from '../../../core/allowed-asl.ts';
 import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
 import { pause, startAbortTimer } from '../../../local/timers.ts';
-import { toEngineStates, buildItemMachine, type HandlerInput } from './engine-form.ts';
+import { buildItemMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
 import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
 import type { LocalStep, RuntimeEvent } from './runtime.ts';
 
@@ -69,7 +69,10 @@ function createHandlers(execution: Execution, states: States, signal: AbortSigna
   return Object.fromEntries(
     Object.entries(states).map(([name, state]) => [
       name,
-      async (handlerInput: unknown) => withTaskErrors(execution, () => runState(execution, name, state, handlerInput as HandlerInput, getStateSignal(name))),
+      async (handlerInput: unknown) =>
+        withTaskErrors(execution, () =>
+          runState(execution, name, state, handlerInput as HandlerInput, getStateSignal(name)),
+        ),
     ]),
   ) as Record<string, (handlerInput: unknown) => Promise<never>>;
 }
@@ -86,7 +89,13 @@ async function withTaskErrors(execution: Execution, runTask: () => Promise<unkno
   }
 }
 
-async function runState(execution: Execution, name: string, state: State, handlerInput: HandlerInput, signal: AbortSignal) {
+async function runState(
+  execution: Execution,
+  name: string,
+  state: State,
+  handlerInput: HandlerInput,
+  signal: AbortSignal,
+) {
   signal.throwIfAborted();
   roundTripWithinLimit(`the state before "${name}"`, handlerInput.state);
   if (state.Type === 'Map') return runItems(execution, state, handlerInput, signal);
@@ -103,7 +112,10 @@ async function callStep(execution: Execution, name: string, state: TaskState, gi
   const timeout = startAbortTimer(state.TimeoutSeconds, createStepTimeoutError(name, state.TimeoutSeconds));
   const signal = AbortSignal.any([stop, timeout.signal]);
   try {
-    const output = roundTripWithinLimit(`the output of "${name}"`, parseStepOutput(contract, await run(input as never, signal)));
+    const output = roundTripWithinLimit(
+      `the output of "${name}"`,
+      parseStepOutput(contract, await run(input as never, signal)),
+    );
     // Like Step Functions, this ignores an answer after the timeout.
     timeout.signal.throwIfAborted();
     execution.onEvent({ kind: 'ended', state: name, step, input, output });
@@ -158,7 +170,10 @@ function roundTripWithinLimit(what: string, value: unknown): unknown {
   const text = JSON.stringify(value === undefined ? null : value);
   const size = Buffer.byteLength(text);
   if (size <= MAX_STATE_BYTES) return JSON.parse(text);
-  throw new StateTooLarge(`${what} has ${size} bytes; the limit is ${MAX_STATE_BYTES}`, 'Use fewer components in one run.');
+  throw new StateTooLarge(
+    `${what} has ${size} bytes; the limit is ${MAX_STATE_BYTES}`,
+    'Use fewer components in one run.',
+  );
 }
 
 const createStepTimeoutError = (state: string, seconds: number) =>

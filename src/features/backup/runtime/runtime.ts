@@ -1,5 +1,5 @@
 import { type AllowedMachine, parseAllowedMachine, type States } from '../../../core/allowed-asl.ts';
-import { type AnyStep, toCamelCase, type InputOf, type OutputOf } from '../../../core/step.ts';
+import { type AnyStep, type InputOf, type OutputOf, toCamelCase } from '../../../core/step.ts';
 import { StepsDoNotFit } from './errors.ts';
 import { executeWorkflow, getStepName } from './execution.ts';
 

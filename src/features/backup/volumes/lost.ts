@@ -1,9 +1,9 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { type Finding, createViolation } from '../../../core/proof.ts';
+import { createViolation, type Finding } from '../../../core/proof.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { wasLocationListed, type VolumeListing, getVolumeSnapshotId } from '../../../core/sets/volumes.ts';
+import { getVolumeSnapshotId, type VolumeListing, wasLocationListed } from '../../../core/sets/volumes.ts';
 import { loadedIfThere } from '../../shared/config.ts';
 import { ownVolumes } from '../own-snapshots.ts';
 
@@ -33,7 +33,9 @@ export function lostVolumes(shell: CliContext): (set: Manifest) => Promise<Findi
         return [createViolation('VOLUME_GONE', id, `the volume snapshot ${id} is gone, and with it ${names}`)];
       }
       if (snapshot.isReady) return [];
-      return [createViolation('VOLUME_GONE', id, `no volume can be made from the volume snapshot ${id}, which has ${names}`)];
+      return [
+        createViolation('VOLUME_GONE', id, `no volume can be made from the volume snapshot ${id}, which has ${names}`),
+      ];
     });
   };
 }

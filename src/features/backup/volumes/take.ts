@@ -1,5 +1,5 @@
 import { getErrorMessage } from '../../../core/errors.ts';
-import type { PendingSnapshot, VolumeSnapshotContext, VolumeFile } from '../../../core/sets/volumes.ts';
+import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
@@ -16,7 +16,9 @@ export const lookAtVolume = async (
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<unknown> =>
-  'ebs' in volume ? (await openEbs()).look(volume) : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
+  'ebs' in volume
+    ? (await openEbs()).look(volume)
+    : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
 
 /** Rejects if no snapshot of a database's volume can be taken, or if a server that starts from it would lack something. */
 export async function checkVolume(

@@ -32,7 +32,9 @@ export const namesCheckWith = (open: (region?: string) => Promise<AccountNames>)
   run: async ({ loaded: { config } }) => {
     const { network, aws } = config;
     if (aws === undefined) return [];
-    const [dashboard, roles, secrets] = [dashboardOf(config), rolesOf(config), secretsOf(config)];
+    const dashboard = dashboardOf(config);
+    const roles = rolesOf(config);
+    const secrets = secretsOf(config);
     const account = await open(aws.region);
     // Both are deleted with the first stack.
     if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))

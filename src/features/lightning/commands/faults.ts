@@ -1,10 +1,10 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { isNodeRunning } from '../node-running.ts';
 import { findSettings } from '../plugin/settings.ts';
-import { readSpoolSize, getSpoolFolder } from '../plugin/spool.ts';
+import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 
 export interface ReplicaFault {

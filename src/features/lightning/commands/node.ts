@@ -5,7 +5,7 @@ import { connectReplica, type Replica } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { getDatabasePath, type LightningdOption, readLightningdConfig } from '../plugin/lightningd-config.ts';
 import { createNoReplicaError, type PluginSettings, readSettings } from '../plugin/settings.ts';
-import { inspectSpool, getSpoolFolder } from '../plugin/spool.ts';
+import { getSpoolFolder, inspectSpool } from '../plugin/spool.ts';
 
 /** They say which folder lightningd works in. */
 export const LIGHTNINGD_ARGUMENTS = ['[lightningd...]', 'after `--`: the arguments of lightningd'] as const;

@@ -26,7 +26,8 @@ export function compareSecret(
   } catch (error) {
     return { kind: 'wrong', why: `${file} cannot be read: ${getErrorMessage(error)}` };
   }
-  if (detectSecretFormat(bytes) === undefined) return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
+  if (detectSecretFormat(bytes) === undefined)
+    return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
   if (nodeId === undefined) return { kind: 'unchecked', why: `it is not known which node ${file} must belong to` };
   const found = deriveNodeId(bytes);
   if (found === undefined)

@@ -1,5 +1,5 @@
 import { renameSync } from 'node:fs';
-import { type LogFiles, listObsoleteFiles, getSnapshotPath, syncFolder, UNFINISHED_SUFFIX } from './files.ts';
+import { getSnapshotPath, type LogFiles, listObsoleteFiles, syncFolder, UNFINISHED_SUFFIX } from './files.ts';
 import { removeInSteps } from './in-steps.ts';
 import { rebuildDatabase } from './rebuild.ts';
 

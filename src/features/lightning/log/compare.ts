@@ -8,7 +8,8 @@ import { isDeepStrictEqual } from 'node:util';
 export function findDifferentTable(file: string, other: string): string | undefined {
   using one = new DatabaseSync(file, { readOnly: true });
   using two = new DatabaseSync(other, { readOnly: true });
-  const [tables, others] = [listTables(one), listTables(two)];
+  const tables = listTables(one);
+  const others = listTables(two);
   const isSame = (table: string) =>
     tables.has(table) && others.has(table) && haveSameRows(iterateRows(one, table), iterateRows(two, table));
   return [...new Set([...tables, ...others])].find((table) => !isSame(table));
@@ -34,7 +35,8 @@ export function iterateRows(database: DatabaseSync, table: string): Iterator<Row
 
 function haveSameRows(some: Iterator<unknown>, others: Iterator<unknown>): boolean {
   for (;;) {
-    const [row, other] = [some.next(), others.next()];
+    const row = some.next();
+    const other = others.next();
     if (row.done === true || other.done === true) return row.done === other.done;
     if (!isDeepStrictEqual(row.value, other.value)) return false;
   }

@@ -122,7 +122,8 @@ export class Journal {
     }
     const file = this.#files[this.#epoch % 2] ?? -1;
     for (let written = 0; written < batch.length; )
-      written += (await writeAsync(file, batch, written, batch.length - written, this.#position + written)).bytesWritten;
+      written += (await writeAsync(file, batch, written, batch.length - written, this.#position + written))
+        .bytesWritten;
     await syncData(file);
     this.#number += 1;
     this.#position += batch.length;

@@ -10,7 +10,7 @@ import type { Compaction } from './compact.ts';
 import { classifyWrite } from './decide.ts';
 import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
-import { listLogFiles, getLogPath, listObsoleteFiles, syncFolder } from './files.ts';
+import { getLogPath, listLogFiles, listObsoleteFiles, syncFolder } from './files.ts';
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecords } from './read.ts';
@@ -163,7 +163,11 @@ interface Recovery {
 }
 
 /** Reads a log into the state, and opens it at its end. */
-function recoverLogFile(folder: string, number: number, { state, acknowledged, isLast = false }: Recovery): LogPosition {
+function recoverLogFile(
+  folder: string,
+  number: number,
+  { state, acknowledged, isLast = false }: Recovery,
+): LogPosition {
   const file = getLogPath(folder, number);
   const fd = openLog(file);
   try {

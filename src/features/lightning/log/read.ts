@@ -1,5 +1,5 @@
 import { fstatSync, readSync } from 'node:fs';
-import { decodeRecord, RECORD_HEADER_BYTES, type LogRecord, readRecordLength, RECORD_MAGIC } from './record.ts';
+import { decodeRecord, type LogRecord, RECORD_HEADER_BYTES, RECORD_MAGIC, readRecordLength } from './record.ts';
 
 /** Minimum size of a read from disk. */
 const WINDOW_BYTES = 4 * 1024 * 1024;

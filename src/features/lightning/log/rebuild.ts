@@ -3,10 +3,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { filterCurrentRecords } from './current.ts';
 import { LogDamaged } from './errors.ts';
-import { type LogFiles, getLogPath, getSnapshotPath } from './files.ts';
+import { getLogPath, getSnapshotPath, type LogFiles } from './files.ts';
 import { copyInSteps, withPeriodicSync } from './in-steps.ts';
 import { readRecords } from './read.ts';
-import { type LogRecord, RECORD, decodeStatements } from './record.ts';
+import { decodeStatements, type LogRecord, RECORD } from './record.ts';
 
 export interface RebuildRequest {
   readonly folder: string;
@@ -25,7 +25,10 @@ export function rebuildDatabase({ folder, files, to, toCommitted = false }: Rebu
   const { snapshot, logs } = files;
   rmSync(to, { force: true });
   if (snapshot !== undefined) copyInSteps(getSnapshotPath(folder, snapshot), to);
-  const version = replayRecords(to, withPeriodicSync(filterCurrentRecords(readLogRecords(folder, logs), toCommitted), to));
+  const version = replayRecords(
+    to,
+    withPeriodicSync(filterCurrentRecords(readLogRecords(folder, logs), toCommitted), to),
+  );
   const fd = openSync(to, 'r');
   fsyncSync(fd);
   closeSync(fd);

@@ -3,7 +3,7 @@ import { WriteRefused } from '../errors.ts';
 import { readAcknowledged } from './acknowledged.ts';
 import { getVersionDelta } from './decide.ts';
 import { clearDistrustMark } from './distrust.ts';
-import { listLogFiles, getLogPath, getSnapshotPath, syncFolder } from './files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles, syncFolder } from './files.ts';
 
 /**
  * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the

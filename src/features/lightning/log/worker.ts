@@ -25,7 +25,10 @@ export const WORKER = new URL(import.meta.url);
 
 async function runTask(task: LogTask | Comparison): Promise<number | string | undefined> {
   if (task.do === 'compare') return (await import('./compare.ts')).findDifferentTable(task.file, task.other);
-  const [{ checkDatabase, rebuildDatabase }, { compactLogs }] = await Promise.all([import('./rebuild.ts'), import('./compact.ts')]);
+  const [{ checkDatabase, rebuildDatabase }, { compactLogs }] = await Promise.all([
+    import('./rebuild.ts'),
+    import('./compact.ts'),
+  ]);
   if (task.do === 'check') return checkDatabase(task.file);
   return task.do === 'compact' ? compactLogs(task) : rebuildDatabase(task);
 }

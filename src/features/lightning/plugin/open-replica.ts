@@ -3,7 +3,7 @@ import type { NodeReport } from '../ports.ts';
 import type { Connection } from './persistent-connection.ts';
 import { createNoReplicaError, readSettings } from './settings.ts';
 import { getSpoolFolder } from './spool.ts';
-import type { SpoolReplica, Spooling, SpoolConfig } from './spooling.ts';
+import type { SpoolConfig, Spooling, SpoolReplica } from './spooling.ts';
 
 /**
  * Connects to the replica named in this folder's settings, and sends it the spooled writes. The settings are read at
@@ -16,7 +16,11 @@ export async function openReplica(folder: string, spooling: Spooling, report: No
 }
 
 /** Sends the report and drains the spool. Closes the connection if either fails. */
-export async function performHandshake(replica: SpoolReplica, spooling: Spooling, report: NodeReport): Promise<Connection> {
+export async function performHandshake(
+  replica: SpoolReplica,
+  spooling: Spooling,
+  report: NodeReport,
+): Promise<Connection> {
   try {
     await replica.report(report);
     return await spooling.syncWithReplica(replica);

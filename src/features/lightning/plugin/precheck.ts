@@ -5,10 +5,15 @@ import { connectReplica, type Replica } from '../connect.ts';
 import { readDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { getDatabasePath, type LightningdConfig, type LightningdOption, getLastOptionValue } from './lightningd-config.ts';
+import {
+  getDatabasePath,
+  getLastOptionValue,
+  type LightningdConfig,
+  type LightningdOption,
+} from './lightningd-config.ts';
 import { type PluginStart, probePlugin } from './probe.ts';
 import { type PluginSettings, readSettings } from './settings.ts';
-import { inspectSpool, type SpoolInfo, getSpoolFolder } from './spool.ts';
+import { getSpoolFolder, inspectSpool, type SpoolInfo } from './spool.ts';
 
 export interface PrecheckResult {
   /** Each is a reason not to start lightningd. */
@@ -19,7 +24,8 @@ export interface PrecheckResult {
   readonly nodeId?: string | undefined;
 }
 
-const isLedgerholdPlugin = ({ value }: LightningdOption): boolean => /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
+const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>
+  /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
 
 /** Checks that lightningd, started with this config and environment, has the newest database and replicates it. */
 export async function runPrecheck(config: LightningdConfig, env: PluginStart['env']): Promise<PrecheckResult> {
@@ -77,7 +83,10 @@ function findWalletProblems(options: readonly LightningdOption[]): string[] {
     : [];
 }
 
-async function compareWithReplica({ replica, ...own }: PluginSettings, config: LightningdConfig): Promise<PrecheckResult> {
+async function compareWithReplica(
+  { replica, ...own }: PluginSettings,
+  config: LightningdConfig,
+): Promise<PrecheckResult> {
   if (replica === undefined) return { problems: ['the settings of the plugin name no replica yet'], open: [] };
   let connection: Replica | undefined;
   try {

@@ -1,7 +1,7 @@
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, type LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
+import { defineError, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 
 /** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
@@ -46,12 +46,17 @@ const CORRECT_FILE_REMEDY =
 
 /** The error for settings that are valid but name no replica. */
 export const createNoReplicaError = (folder: string): LedgerholdError =>
-  new SettingsUnusable(join(folder, SETTINGS_FILE), 'they name no replica yet, with `--replica HOST:PORT=PIN`', SETUP_REMEDY);
+  new SettingsUnusable(
+    join(folder, SETTINGS_FILE),
+    'they name no replica yet, with `--replica HOST:PORT=PIN`',
+    SETUP_REMEDY,
+  );
 
 /** Rejects with `SettingsUnusable` if the settings are invalid or missing. */
 export async function readSettings(folder: string): Promise<PluginSettings> {
   const settings = await findSettings(folder);
-  if (settings === undefined) throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SETUP_REMEDY);
+  if (settings === undefined)
+    throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SETUP_REMEDY);
   return settings;
 }
 

@@ -20,9 +20,16 @@ import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledged } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLogFiles, getLogPath, syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { getLogPath, listLogFiles, syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
-import { decodeRecord, encodeRecord, RECORD_HEADER_BYTES, type LogRecord, readRecordLength, RECORD } from '../log/record.ts';
+import {
+  decodeRecord,
+  encodeRecord,
+  type LogRecord,
+  RECORD,
+  RECORD_HEADER_BYTES,
+  readRecordLength,
+} from '../log/record.ts';
 import { LogState } from '../log/state.ts';
 import type { Write } from '../ports.ts';
 import { arePragmas, packStatements } from '../statements.ts';
@@ -69,7 +76,9 @@ export function inspectSpool(folder: string): SpoolInfo | undefined {
 export function readSpoolSize(folder: string): number {
   if (!existsSync(folder)) return 0;
   // The plugin may remove a log file meanwhile.
-  const sizes = listLogFiles(folder).logs.map((each) => statSync(getLogPath(folder, each), { throwIfNoEntry: false })?.size);
+  const sizes = listLogFiles(folder).logs.map(
+    (each) => statSync(getLogPath(folder, each), { throwIfNoEntry: false })?.size,
+  );
   return sizes.reduce((sum: number, size = 0) => sum + size, 0);
 }
 
@@ -148,7 +157,8 @@ export class Spool {
         `the node sends version ${version}, which does not follow version ${state.newest?.version} in its spool`,
         'Do not start it again before its replica answers: then `ledgerhold lightning check` says what to do.',
       );
-    if (this.#size + record.bytes.length > maxBytes) throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
+    if (this.#size + record.bytes.length > maxBytes)
+      throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
     this.#store(record);
     state.add(record);
     this.#state = state;

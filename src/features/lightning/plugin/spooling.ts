@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import type { Replica } from '../connect.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { type LogRecord, RECORD, decodeStatements } from '../log/record.ts';
+import { decodeStatements, type LogRecord, RECORD } from '../log/record.ts';
 import type { Write } from '../ports.ts';
 import type { Connection } from './persistent-connection.ts';
 import { Spool, type SpoolInfo } from './spool.ts';

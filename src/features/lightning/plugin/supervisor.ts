@@ -1,8 +1,14 @@
 import type { Readable, Writable } from 'node:stream';
-import { formatBytes } from '../../../core/format-bytes.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
-import { createMessageSplitter, serializeLogMessage, type Message, parseMessage, serializeMessage } from './messages.ts';
+import {
+  createMessageSplitter,
+  type Message,
+  parseMessage,
+  serializeLogMessage,
+  serializeMessage,
+} from './messages.ts';
 
 /** A process that answers `db_write`. */
 export interface Worker {
@@ -104,7 +110,12 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     const delay = failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures);
     failures += 1;
     const resendNote = pending.length === 0 ? '' : '; the write that it had is sent again';
-    send(serializeLogMessage('warn', `the process that talks to the replica ended (${reason}) and is started again${resendNote}`));
+    send(
+      serializeLogMessage(
+        'warn',
+        `the process that talks to the replica ended (${reason}) and is started again${resendNote}`,
+      ),
+    );
     await pause(delay);
     if (!isFinished) start();
   };

@@ -1,9 +1,15 @@
 import type { Readable, Writable } from 'node:stream';
 import { WriteRefused } from '../errors.ts';
 import type { Write } from '../ports.ts';
-import { WriteForwarder, type WriteForwarderPorts, formatErrorLine } from './write-forwarder.ts';
-import { createMessageSplitter, serializeLogMessage, type Message, parseMessage, serializeMessage } from './messages.ts';
+import {
+  createMessageSplitter,
+  type Message,
+  parseMessage,
+  serializeLogMessage,
+  serializeMessage,
+} from './messages.ts';
 import { REPORT_STOP } from './supervisor.ts';
+import { formatErrorLine, WriteForwarder, type WriteForwarderPorts } from './write-forwarder.ts';
 
 export interface WorkerOptions extends Omit<WriteForwarderPorts, 'log'> {
   /** Requests of lightningd, and the answers to them. */
@@ -13,7 +19,10 @@ export interface WorkerOptions extends Omit<WriteForwarderPorts, 'log'> {
 
 /** Answers each `db_write` once the write is on stable storage. Resolves when `input` ends. */
 export async function runWorker({ input, output, ...ports }: WorkerOptions): Promise<void> {
-  const forwarder = new WriteForwarder({ ...ports, log: (level, text) => void output.write(serializeLogMessage(level, text)) });
+  const forwarder = new WriteForwarder({
+    ...ports,
+    log: (level, text) => void output.write(serializeLogMessage(level, text)),
+  });
 
   const handleRequest = async ({ id, method, params }: Message): Promise<void> => {
     if (method === REPORT_STOP) {

@@ -1,7 +1,12 @@
+import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/format-bytes.ts';
-import { LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
 import type { NodeReport, Write } from '../ports.ts';
-import { type Connection, type ConnectionPorts, isPermanentError, PersistentConnection } from './persistent-connection.ts';
+import {
+  type Connection,
+  type ConnectionPorts,
+  isPermanentError,
+  PersistentConnection,
+} from './persistent-connection.ts';
 import type { Spooling } from './spooling.ts';
 
 export interface WriteForwarderPorts extends Pick<ConnectionPorts, 'pause'> {
@@ -54,7 +59,9 @@ export class WriteForwarder {
     }
     // While the spool has entries, new writes join them, so that the replica gets all writes in order.
     const isSpooled =
-      spooling?.spool !== undefined && this.#spoolAfterMs < Number.POSITIVE_INFINITY && this.#trySpoolWrite(write) === undefined;
+      spooling?.spool !== undefined &&
+      this.#spoolAfterMs < Number.POSITIVE_INFINITY &&
+      this.#trySpoolWrite(write) === undefined;
     if (!isSpooled) await this.#deliver(write);
     this.#version = write.version;
   }
@@ -125,7 +132,10 @@ export class WriteForwarder {
       'error',
       `ALARM: this node continues without its replica. ${only}: if that is lost, its channels can only be closed`,
     );
-    log('error', `Once the replica is back, it gets them automatically: ${formatErrorLine(this.#lastError ?? 'still connecting')}`);
+    log(
+      'error',
+      `Once the replica is back, it gets them automatically: ${formatErrorLine(this.#lastError ?? 'still connecting')}`,
+    );
     return undefined;
   }
 

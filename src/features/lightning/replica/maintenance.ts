@@ -112,7 +112,10 @@ export class LogMaintenance {
    * Compares a database with the newest state, or with the state before the newest write. Resolves to a table that
    * differs, if any. Rejects with `RebuildFailed` if the log does not give a valid database.
    */
-  async findDifferentTable(other: string, { toCommitted }: { readonly toCommitted: boolean }): Promise<string | undefined> {
+  async findDifferentTable(
+    other: string,
+    { toCommitted }: { readonly toCommitted: boolean },
+  ): Promise<string | undefined> {
     const { file } = await this.#rebuildNewest('compared', toCommitted);
     try {
       return await this.#run<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
@@ -135,7 +138,8 @@ export class LogMaintenance {
     name: string,
     toCommitted = false,
   ): Promise<{ readonly file: string; readonly version: number }> {
-    const [folder, file] = [this.#folder, join(this.#folder, name + UNFINISHED_SUFFIX)];
+    const folder = this.#folder;
+    const file = join(this.#folder, name + UNFINISHED_SUFFIX);
     const version = await this.#run(async () => {
       await this.#log().flush();
       return { do: 'rebuild', folder, files: listLogFiles(folder), to: file, toCommitted };

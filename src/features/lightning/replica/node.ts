@@ -4,24 +4,24 @@ import { join } from 'node:path';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { findNodeId, readDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { resetLog } from '../log/reset.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { listLogFiles, getLogPath, removeUnfinishedFiles, getSnapshotPath, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles, removeUnfinishedFiles, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { removeInSteps } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
+import { resetLog } from '../log/reset.ts';
 import type { NewestState, NodeReport, ReplicaStatus } from '../ports.ts';
 import { arePragmas } from '../statements.ts';
 import { RebuildFailed } from './errors.ts';
 import { readVaultVersion } from './in-vault.ts';
 import { LastChange } from './last-change.ts';
 import { Lease } from './lease.ts';
+import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
 import { FileFlag } from './mark.ts';
 import { clearNewerVersion, readNewerVersion, recordNewerVersion } from './newer-version.ts';
 import { assertSameNode, readOwner } from './owner.ts';
 import { readRestoredVersion, writeRestoredVersion } from './restored-version.ts';
 import { Timings } from './timings.ts';
-import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
 
 /** One node's data on a replica, stored in a folder of its own. */
 export class ReplicatedNode {

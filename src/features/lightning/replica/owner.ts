@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { findNodeId, readDatabaseVars } from '../database-vars.ts';
 import { WriteRefused } from '../errors.ts';
-import { listLogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
 import { RECORD_HEADER_BYTES } from '../log/record.ts';
 

@@ -5,9 +5,9 @@ import { pipeline } from 'node:stream/promises';
 import { createDeflate, createInflate, inflateSync } from 'node:zlib';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { packStatements } from '../statements.ts';
-import { MAX_FRAME_BYTES, encodeUint32 } from '../wire.ts';
-import { SocketReader } from './socket-reader.ts';
+import { encodeUint32, MAX_FRAME_BYTES } from '../wire.ts';
 import type { ReplicatedNode } from './node.ts';
+import { SocketReader } from './socket-reader.ts';
 import type { Writers } from './writers.ts';
 
 /**
@@ -99,7 +99,13 @@ class ReferenceSession {
         if ((await this.#incoming.read(length)).readUInt32BE() !== committed) throw new RangeError('too far');
         return this.#send(PACKET.acknowledged, encodeUint32(committed));
       case PACKET.requestMetadata:
-        return this.#send(PACKET.metadata, encodeUint32(1), encodeUint32(newest), encodeUint32(committed), Buffer.alloc(8));
+        return this.#send(
+          PACKET.metadata,
+          encodeUint32(1),
+          encodeUint32(newest),
+          encodeUint32(committed),
+          Buffer.alloc(8),
+        );
       case PACKET.restore:
         return this.#restore();
       case PACKET.compact:

@@ -6,11 +6,11 @@ import { WriteRefused } from '../errors.ts';
 import { createTlsCredentials } from '../identity.ts';
 import { Journal } from '../log/journal.ts';
 import { AddressUnusable } from './errors.ts';
-import { ReplicatedNode } from './node.ts';
-import { reserveFolder } from './replica-folder.ts';
-import { createReferenceServer } from './reference.ts';
-import { Session } from './session.ts';
 import type { MaintenanceOptions } from './maintenance.ts';
+import { ReplicatedNode } from './node.ts';
+import { createReferenceServer } from './reference.ts';
+import { reserveFolder } from './replica-folder.ts';
+import { Session } from './session.ts';
 import { Writers } from './writers.ts';
 
 export interface ReplicaServerOptions extends MaintenanceOptions {
@@ -63,7 +63,8 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
     reservation.close();
   };
   try {
-    for (const name of new Set([...nodes.keys(), ...reference.keys()])) replicatedNodes.set(name, await openNode(name, journal));
+    for (const name of new Set([...nodes.keys(), ...reference.keys()]))
+      replicatedNodes.set(name, await openNode(name, journal));
     const tls = {
       ...createTlsCredentials(key),
       requestCert: true,

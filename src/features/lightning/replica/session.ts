@@ -1,9 +1,9 @@
 import type { TLSSocket } from 'node:tls';
-import { LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getPeerPin } from '../identity.ts';
 import type { NodeReport } from '../ports.ts';
-import { type Frame, FrameDecoder, encodeFrame, KIND, MAX_FRAME_BYTES, PROTOCOL, encodeUint32 } from '../wire.ts';
+import { encodeFrame, encodeUint32, type Frame, FrameDecoder, KIND, MAX_FRAME_BYTES, PROTOCOL } from '../wire.ts';
 import type { ReplicatedNode } from './node.ts';
 import { Transfer } from './transfer.ts';
 import type { Writer, Writers } from './writers.ts';

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { encodeFrame, KIND, encodeUint32 } from '../wire.ts';
+import { encodeFrame, encodeUint32, KIND } from '../wire.ts';
 import type { ReplicatedNode } from './node.ts';
 
 /** Bytes of a database in one frame. */

@@ -16,7 +16,8 @@ export function renameTablesForInspection(file: string): string[] {
       .all()
       .map(({ name }) => String(name));
     const quoteIdentifier = (name: string) => `"${name.replaceAll('"', '""')}"`;
-    for (const name of tables) database.exec(`ALTER TABLE ${quoteIdentifier(name)} RENAME TO ${quoteIdentifier(OLD_TABLE_PREFIX + name)}`);
+    for (const name of tables)
+      database.exec(`ALTER TABLE ${quoteIdentifier(name)} RENAME TO ${quoteIdentifier(OLD_TABLE_PREFIX + name)}`);
     return tables
       .map((name) => OLD_TABLE_PREFIX + name)
       .filter((name) => database.prepare(`SELECT 1 FROM ${quoteIdentifier(name)} LIMIT 1`).get() !== undefined);

@@ -4,10 +4,10 @@ import { types } from 'node:util';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { inspectSpool, SPOOLS_FOLDER, readSpooledRecords } from '../plugin/spool.ts';
+import { inspectSpool, readSpooledRecords, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import { sendSpooledRecords } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
-import { type RestoreDecision, decideRestore, type RestoreSourceName, type SourceReport } from './decide.ts';
+import { decideRestore, type RestoreDecision, type RestoreSourceName, type SourceReport } from './decide.ts';
 
 /** A store of the node's writes that can report its newest version. */
 export interface RestoreSource {
@@ -106,11 +106,18 @@ interface SpoolReport {
   readonly reports: readonly SourceReport[];
 }
 
-async function querySpool(replica: Pick<Replica, 'status'> | Unavailable | undefined, spools: string): Promise<SpoolReport> {
+async function querySpool(
+  replica: Pick<Replica, 'status'> | Unavailable | undefined,
+  spools: string,
+): Promise<SpoolReport> {
   if (replica === undefined || 'away' in replica) return { folder: spools, hasChanges: false, reports: [] };
   const { node, maySpool } = await replica.status();
   const folder = join(spools, node);
-  const toUnavailableReport = (why: string): SpoolReport => ({ folder, hasChanges: false, reports: [{ place: 'spool', away: why }] });
+  const toUnavailableReport = (why: string): SpoolReport => ({
+    folder,
+    hasChanges: false,
+    reports: [{ place: 'spool', away: why }],
+  });
   try {
     const found = inspectSpool(folder);
     if (found !== undefined) {
@@ -127,7 +134,10 @@ async function querySpool(replica: Pick<Replica, 'status'> | Unavailable | undef
 }
 
 /** Sends the replica what only the spool has. The spool stays as it is. */
-async function sendSpool(folder: string, replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>): Promise<void> {
+async function sendSpool(
+  folder: string,
+  replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>,
+): Promise<void> {
   try {
     await sendSpooledRecords(readSpooledRecords(folder), replica);
   } finally {
@@ -144,7 +154,11 @@ async function querySource({ place, newest }: RestoreSource): Promise<SourceRepo
 }
 
 /** The file appears at `to` only when it is complete and on stable storage. */
-async function downloadDatabase(replica: Pick<Replica, 'download'>, to: string, minVersion: number): Promise<NewestState> {
+async function downloadDatabase(
+  replica: Pick<Replica, 'download'>,
+  to: string,
+  minVersion: number,
+): Promise<NewestState> {
   const unfinished = `${to}.unfinished`;
   await mkdir(dirname(to), { recursive: true, mode: 0o700 });
   await rm(unfinished, { force: true });

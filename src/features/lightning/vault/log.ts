@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers';
 import { Instant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { createCompressor, compressSmall, createDecompressor } from '../../../vault/compression.ts';
+import { compressSmall, createCompressor, createDecompressor } from '../../../vault/compression.ts';
 import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
 import { findNewestNumber } from '../../../vault/numbered.ts';
 import { decodeEntry, type Entry, EntryDamaged, encodeEntry, type Header, type Link } from './entry.ts';
@@ -60,10 +60,17 @@ export async function buildNextEntry(
 ): Promise<Entry> {
   const n = (newest?.header.n ?? 0) + 1;
   const header = {
-    ...{ node, n, previous: newest?.sha256 ?? null, at: Instant.parse(clock.now().toISOString()) },
-    ...{ base: beginsState ? n : (newest?.header.base ?? n), ...fields },
+    node,
+    n,
+    previous: newest?.sha256 ?? null,
+    at: Instant.parse(clock.now().toISOString()),
+    base: beginsState ? n : (newest?.header.base ?? n),
+    ...fields,
   };
-  const compressed = payload.length > SMALL_PAYLOAD_BYTES ? createCompressor('zstd')(toByteStream(payload)) : toByteStream(compressSmall(payload));
+  const compressed =
+    payload.length > SMALL_PAYLOAD_BYTES
+      ? createCompressor('zstd')(toByteStream(payload))
+      : toByteStream(compressSmall(payload));
   const sealed = await buffer(encryption.filter({ node })(compressed));
   return encodeEntry(header, sealed, signer);
 }

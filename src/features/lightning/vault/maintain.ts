@@ -21,7 +21,10 @@ export interface VaultMaintenanceOptions {
  * Ships all acknowledged writes to the vault, and periodically checks the stored entries. If one is damaged or missing,
  * ships the entire state again. Resolves to the newest entry.
  */
-export async function maintainVault(options: VaultMaintenanceOptions, newest: Link | undefined): Promise<Link | undefined> {
+export async function maintainVault(
+  options: VaultMaintenanceOptions,
+  newest: Link | undefined,
+): Promise<Link | undefined> {
   const end = await shipAll(options, await repairDamage(options, newest));
   if (end === undefined || !isCheckDue(options)) return end;
   const { folder, signedBy, signal } = options;
@@ -40,7 +43,10 @@ export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: Vaul
 }
 
 /** If damage was found, starts shipping the entire state again. Resolves to the newest entry. */
-async function repairDamage({ folder, writer }: VaultMaintenanceOptions, newest: Link | undefined): Promise<Link | undefined> {
+async function repairDamage(
+  { folder, writer }: VaultMaintenanceOptions,
+  newest: Link | undefined,
+): Promise<Link | undefined> {
   const check = readVaultCheck(folder, writer.vault.url);
   if (!hasUnrepairedDamage(check)) return newest;
   const first = await shipNext(folder, writer, newest, true);
@@ -59,5 +65,7 @@ function isCheckDue({ folder, writer, checkEvery }: VaultMaintenanceOptions): bo
 }
 
 /** Whether the newest state has damage, and was not shipped again yet. */
-export const hasUnrepairedDamage = (check: VaultCheck | undefined): check is VaultCheck & { readonly damage: VaultDamage } =>
+export const hasUnrepairedDamage = (
+  check: VaultCheck | undefined,
+): check is VaultCheck & { readonly damage: VaultDamage } =>
   check?.damage !== undefined && check.damage.mendedAt === undefined;

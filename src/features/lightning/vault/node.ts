@@ -7,13 +7,13 @@ import { removeInSteps } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { encodeRecord, RECORD } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
+import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { ReplicatedNode } from '../replica/node.ts';
 import { Timings } from '../replica/timings.ts';
-import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { arePragmas } from '../statements.ts';
 import type { Link } from './entry.ts';
-import { maintainVault, type VaultMaintenanceOptions } from './maintain.ts';
 import type { LogWriter } from './log.ts';
+import { maintainVault, type VaultMaintenanceOptions } from './maintain.ts';
 import { findResumePoint } from './resume.ts';
 import { shipNext } from './ship.ts';
 import { VaultWrites } from './writes.ts';
@@ -140,7 +140,10 @@ export class VaultNode extends ReplicatedNode {
       // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
       this.#shipped = undefined;
       const isOurs = newest === undefined || computeKeyFingerprint(newest.header.key) === signedBy;
-      this.#shipped = await maintainVault(this.#options, isOurs ? newest : await shipNext(folder, writer, newest, true));
+      this.#shipped = await maintainVault(
+        this.#options,
+        isOurs ? newest : await shipNext(folder, writer, newest, true),
+      );
     });
     this.#shipping = result.catch(() => undefined);
     return result;

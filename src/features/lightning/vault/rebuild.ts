@@ -1,9 +1,9 @@
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { type LogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { type LogLocation, decryptPayload, readEntry } from './log.ts';
+import { decryptPayload, type LogLocation, readEntry } from './log.ts';
 
 export interface VaultRebuild extends LogLocation {
   readonly decrypt: ByteFilter;
@@ -26,7 +26,12 @@ export async function rebuildFromVault({ decrypt, newest, to, ...location }: Vau
 }
 
 /** Reassembles the entries' payloads into log files: a snapshot, if there is one, and one log of all writes. */
-export async function downloadLogFiles(folder: string, decrypt: ByteFilter, newest: Entry, location: LogLocation): Promise<LogFiles> {
+export async function downloadLogFiles(
+  folder: string,
+  decrypt: ByteFilter,
+  newest: Entry,
+  location: LogLocation,
+): Promise<LogFiles> {
   const log = getLogPath(folder, 1);
   const database = `${log}.database`;
   await appendFile(log, '');

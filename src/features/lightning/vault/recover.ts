@@ -2,14 +2,14 @@ import { appendFileSync, closeSync, mkdirSync, openSync, readSync, rmSync, statS
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { resetLog } from '../log/reset.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { type LogFiles, getLogPath, getSnapshotPath, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, type LogFiles, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
 import { checkDatabase, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';
+import { resetLog } from '../log/reset.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { type LogLocation, type LogWriter, decryptPayload, readEntry, readNewestEntry } from './log.ts';
+import { decryptPayload, type LogLocation, type LogWriter, readEntry, readNewestEntry } from './log.ts';
 import { downloadLogFiles } from './rebuild.ts';
 import { claimWriteStream, getWritesStreamName } from './writes.ts';
 
@@ -68,9 +68,11 @@ async function rebuildNewest(
     const ahead = getVersionDelta(last.header.version ?? 0, version);
     if (ahead < 0 && (await decryptPayload(last, decrypt)).length === 0)
       throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
-    if (ahead < 0) throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
+    if (ahead < 0)
+      throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
     // One ahead is fine: the newest write may have been shipped before it was stored as a single write.
-    if (ahead > 1) throw new NothingToRecover(location.node, location.vault.url, 'the node continued without waiting for it');
+    if (ahead > 1)
+      throw new NothingToRecover(location.node, location.vault.url, 'the node continued without waiting for it');
     return version;
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -78,7 +80,11 @@ async function rebuildNewest(
 }
 
 /** Downloads the newest state whose snapshot was shipped completely. If there is none, creates an empty log. */
-async function downloadNewestCompleteState(folder: string, decrypt: ByteFilter, location: LogLocation): Promise<LogFiles> {
+async function downloadNewestCompleteState(
+  folder: string,
+  decrypt: ByteFilter,
+  location: LogLocation,
+): Promise<LogFiles> {
   let newest = await readNewestEntry(location);
   for (;;) {
     rmSync(folder, { recursive: true, force: true });
@@ -120,7 +126,8 @@ async function addWrites(folder: string, files: LogFiles, { location, last, decr
     const { node, n } = entry.header;
     if (n === 1) break;
     const before = await readEntry({ ...location, node }, n - 1);
-    if (before === undefined) throw new EntryDamaged(`${location.vault.url}, entry ${n - 1} of ${node}`, 'it is missing');
+    if (before === undefined)
+      throw new EntryDamaged(`${location.vault.url}, entry ${n - 1} of ${node}`, 'it is missing');
     if (before.sha256 !== entry.header.previous)
       throw new EntryDamaged(`${location.vault.url}, entry ${n} of ${node}`, 'it does not follow the one before it');
     entry = before;

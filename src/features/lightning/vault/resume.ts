@@ -2,8 +2,8 @@ import { sha256 } from '../../../io/digest.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
 import type { VaultCheck } from '../ports.ts';
 import { decodeHeader, EntryDamaged, type Link } from './entry.ts';
+import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readEntry } from './log.ts';
 import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
-import { type LogLocation, MAX_ENTRY_BYTES, findNewestEntryNumber, readEntry } from './log.ts';
 import { readVaultCheck, writeVaultCheck } from './report.ts';
 import { OtherShipper } from './ship.ts';
 
@@ -39,7 +39,10 @@ async function isEntryValid(location: LogLocation, n: number): Promise<boolean> 
 }
 
 /** Searches back from entry `n`. The header gives the vault's version, so a rolled-back replica is still detected. */
-async function findNewestValidHeader({ vault, node, signedBy }: LogLocation, n: number): Promise<Link['header'] | undefined> {
+async function findNewestValidHeader(
+  { vault, node, signedBy }: LogLocation,
+  n: number,
+): Promise<Link['header'] | undefined> {
   for (let at = n; at > 0; at -= 1) {
     const key = getLightningKey(node, at);
     try {

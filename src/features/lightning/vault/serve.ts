@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { WriteRefused } from '../errors.ts';
-import { listLogFiles, getLogPath } from '../log/files.ts';
+import { getLogPath, listLogFiles } from '../log/files.ts';
 import type { Journal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
@@ -43,7 +43,8 @@ export async function serveVaultReplica(options: VaultServerOptions): Promise<Re
 async function openVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
   const { folder, decrypt, writer, warn } = options;
   const nodeFolder = join(folder, name);
-  if (decrypt !== undefined && isEmpty(nodeFolder)) await recoverFromVault({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
+  if (decrypt !== undefined && isEmpty(nodeFolder))
+    await recoverFromVault({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
   const node = new VaultNode(name, folder, journal, options);
   try {
     await node.open();

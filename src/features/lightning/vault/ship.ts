@@ -5,12 +5,12 @@ import { TargetAway } from '../errors.ts';
 import { readAcknowledged } from '../log/acknowledged.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
-import { decodeRecord, RECORD_HEADER_BYTES, readRecordLength, RECORD } from '../log/record.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from '../log/files.ts';
+import { decodeRecord, RECORD, RECORD_HEADER_BYTES, readRecordLength } from '../log/record.ts';
 import { writeVaultVersion } from '../replica/in-vault.ts';
 import { readNewerVersion, recordNewerVersion } from '../replica/newer-version.ts';
 import type { Entry, Link } from './entry.ts';
-import { type Addition, type LogWriter, buildNextEntry, putEntry } from './log.ts';
+import { type Addition, buildNextEntry, type LogWriter, putEntry } from './log.ts';
 
 /** Target size of an entry before compression. A single write can be larger. */
 const ENTRY_PAYLOAD_BYTES = 8 * 1024 * 1024;
@@ -57,7 +57,11 @@ const getNewerVersion = (one: number | null, other: number | null): number | nul
   one === null || (other !== null && getVersionDelta(one, other) > 0) ? other : one;
 
 /** An empty entry with a version that the replica misses, so `restore --vault` sees the gap even after a rollback. */
-function buildNewerVersionMarker(folder: string, newest: Link | undefined, has: number | undefined): Addition | undefined {
+function buildNewerVersionMarker(
+  folder: string,
+  newest: Link | undefined,
+  has: number | undefined,
+): Addition | undefined {
   const version = has === undefined ? undefined : readNewerVersion(folder, has);
   if (version === undefined || newest === undefined) return undefined;
   const { kind, replica, version: had } = newest.header;
@@ -66,7 +70,11 @@ function buildNewerVersionMarker(folder: string, newest: Link | undefined, has: 
   return { kind: 'writes', beginsState: false, payload: Buffer.alloc(0), version, replica: { ...replica, position } };
 }
 
-async function readNextAddition(folder: string, newest: Link | undefined, again: boolean): Promise<Addition | undefined> {
+async function readNextAddition(
+  folder: string,
+  newest: Link | undefined,
+  again: boolean,
+): Promise<Addition | undefined> {
   const { snapshot } = listLogFiles(folder);
   const shipped = newest?.header.replica;
   const isNew = again || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
@@ -74,7 +82,10 @@ async function readNextAddition(folder: string, newest: Link | undefined, again:
   if (snapshot?.number === from.log && (isNew || newest?.header.kind === 'database')) {
     const { size, payload } = await withLinkedFile(getSnapshotPath(folder, snapshot), async (file) => {
       const { size } = await file.stat();
-      return { size, payload: await readBytes(file, from.position, Math.min(ENTRY_PAYLOAD_BYTES, size - from.position)) };
+      return {
+        size,
+        payload: await readBytes(file, from.position, Math.min(ENTRY_PAYLOAD_BYTES, size - from.position)),
+      };
     });
     const position = from.position + payload.length;
     const version = position === size ? snapshot.version : null;

@@ -4,7 +4,7 @@ import { getLightningKey } from '../../../vault/layout.ts';
 import { WriteRefused } from '../errors.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';
-import { type LogWriter, MAX_ENTRY_BYTES, buildNextEntry, putEntry, readNewestEntry } from './log.ts';
+import { buildNextEntry, type LogWriter, MAX_ENTRY_BYTES, putEntry, readNewestEntry } from './log.ts';
 
 /** The name under which a node's single writes are stored in the vault. It is never a valid node name. */
 export const getWritesStreamName = (node: string): string => `${node}~writes`;
@@ -80,7 +80,10 @@ const buildWriteEntry = (
   { version, bytes }: Pick<LogRecord, 'version' | 'bytes'>,
 ) =>
   buildNextEntry(writer, newest, {
-    ...{ kind: 'writes', version, payload: bytes, beginsState: false },
+    kind: 'writes',
+    version,
+    payload: bytes,
+    beginsState: false,
     // A placeholder: single writes do not come from a replica file.
     replica: { log: 1, position: 0 },
   });

@@ -1,15 +1,21 @@
+import type { CliContext, CommandResult } from '../../../cli/command.ts';
 import { memberTemplate, type TemplateKind } from '../../../cli/render/members/templates.ts';
-import type { CommandResult, CliContext } from '../../../cli/command.ts';
 import { getRegionForNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MemberId } from '../../../core/members/members.ts';
 import {
   buildDeliveryRoleArn,
-  type MemberAccess,
   buildMemberKeyStatement,
   buildNonAwsUserPolicy,
+  type MemberAccess,
 } from '../../../core/members/policy.ts';
-import { getMemberBucketName, MemberBucketSpec, type AwsLocation, parseAccountRegionalName, parseKeyLocation } from '../../../core/members/template.ts';
+import {
+  type AwsLocation,
+  getMemberBucketName,
+  MemberBucketSpec,
+  parseAccountRegionalName,
+  parseKeyLocation,
+} from '../../../core/members/template.ts';
 import { getMemberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
 import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
@@ -52,13 +58,14 @@ export async function membersPolicy(shell: CliContext, flags: MembersPolicyFlags
     exit: 0,
     code: 'POLICY',
     data: {
-      ...{ network, member, bucket: spec.bucket ?? null, prefix: getMemberPrefix(network, member) },
-      ...{
-        role: buildDeliveryRoleArn({ ...spec, partition }),
-        for: flags.for,
-        template: template.join('\n'),
-        ...(keyStatement && { keyStatement }),
-      },
+      network,
+      member,
+      bucket: spec.bucket ?? null,
+      prefix: getMemberPrefix(network, member),
+      role: buildDeliveryRoleArn({ ...spec, partition }),
+      for: flags.for,
+      template: template.join('\n'),
+      ...(keyStatement && { keyStatement }),
     },
     text: template,
     isDocument: true,
@@ -147,7 +154,10 @@ function specOf(
   }
   const days = flags.objectLockDays;
   const made = MemberBucketSpec.safeParse({
-    ...{ network: config.network, member, operatorAccount, operatorRegion: getRegionForNames(config) },
+    network: config.network,
+    member,
+    operatorAccount,
+    operatorRegion: getRegionForNames(config),
     bucket: flags.bucket ?? bucket,
     key: flags.kms === true ? 'new' : flags.kms,
     lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days: Number(days) },
@@ -162,7 +172,10 @@ function specOf(
 }
 
 const OPTIONS: Readonly<Record<string, string>> = {
-  ...{ member: '--member', bucket: '--bucket', key: '--kms', lock: '--object-lock-days' },
+  member: '--member',
+  bucket: '--bucket',
+  key: '--kms',
+  lock: '--object-lock-days',
 };
 
 /** Throws `UsageError` for a template that would fail at the member, or give rights to a wrong account. */

@@ -1,4 +1,4 @@
-import { NoSafeSet, checkAgeLimit } from '../../../core/restore/choose-set.ts';
+import { checkAgeLimit, NoSafeSet } from '../../../core/restore/choose-set.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';

@@ -12,7 +12,7 @@ import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
-import { toAttestedPosition, listManifestSeqs, readManifest } from '../../../vault/manifests.ts';
+import { listManifestSeqs, readManifest, toAttestedPosition } from '../../../vault/manifests.ts';
 import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { refuseOld } from './age.ts';
 import { FenceMissing, PlanOutdated } from './errors.ts';
@@ -126,7 +126,10 @@ async function unfinished({ all }: Places): Promise<[Place, UsableState][]> {
 type Fenced = ApplyOptions & { readonly fencedBy: string };
 
 /** Proves the set again, and checks that it has the plan's artifacts. */
-export async function soundSet(plan: RestorePlan, options: VerifySetOptions): Promise<VerifiedSet & { meaning: Meaning }> {
+export async function soundSet(
+  plan: RestorePlan,
+  options: VerifySetOptions,
+): Promise<VerifiedSet & { meaning: Meaning }> {
   const set = await verifySingleSet(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
   const meaning = meaningOf(set, acceptsDoubt(plan));
@@ -172,7 +175,9 @@ async function prepare(places: Places, set: VerifiedSet & { meaning: Meaning }, 
     const place = places.of(component);
     if (target.kind !== 'database' || place === undefined) {
       restored.push({
-        ...{ component, role, attested: captured },
+        component,
+        role,
+        attested: captured,
         reading: options.readings?.get(component) ?? captured,
       });
       continue;

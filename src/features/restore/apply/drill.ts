@@ -57,8 +57,14 @@ export async function drill(node: string, seq: number, options: DrillOptions): P
   const { network } = set.manifest.value;
   return {
     format: 'ledgerhold/drill/1',
-    ...{ network, node: set.manifest.value.node, set: set.report.set, manifest: set.manifest.sha256 },
-    ...{ startedAt, endedAt: instant(options.clock), outcome: worst(steps), steps },
+    network,
+    node: set.manifest.value.node,
+    set: set.report.set,
+    manifest: set.manifest.sha256,
+    startedAt,
+    endedAt: instant(options.clock),
+    outcome: worst(steps),
+    steps,
     rtoMilliseconds: steps.reduce((sum, { name, milliseconds }) => sum + (name === STAYING ? 0 : milliseconds), 0),
   };
 }
@@ -117,7 +123,11 @@ function loginsOf(
 
 function wantedServer({ proof }: VerifiedSet, { component, artifact }: Part): WantedServer {
   const version = proof.receipts.get(component)?.end?.value.versions['server'];
-  return { component, content: artifact.content, major: version === undefined ? undefined : parseMajorVersion(version) };
+  return {
+    component,
+    content: artifact.content,
+    major: version === undefined ? undefined : parseMajorVersion(version),
+  };
 }
 
 const nameOf = ({ content, major }: WantedServer): string => `${content} of ${major}`;

@@ -2,8 +2,8 @@ import { defineError } from '../../../core/errors.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 import { GIVE_ALL_KEYS } from '../../../vault/trust.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 
 /** Nobody has confirmed that the node is stopped. */
 export const FenceMissing = defineError('FenceMissing', 'refused', (node: string, unproved: readonly string[] = []) => [

@@ -1,10 +1,18 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
-import { areFromSameRestore, type LeftoverDatabase, findLeftoverDatabases } from '../../../core/restore/leftover-databases.ts';
+import {
+  areFromSameRestore,
+  findLeftoverDatabases,
+  type LeftoverDatabase,
+} from '../../../core/restore/leftover-databases.ts';
 import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { type DatabaseServer, createTargetInUseError, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import {
+  createTargetInUseError,
+  type DatabaseServer,
+  withDatabaseServer,
+} from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
@@ -34,7 +42,8 @@ export async function findLeftDatabases(
     const manifests = await manifestsOf(node, databases, options.vault);
     for (const left of findLeftoverDatabases({ node, open, manifests }, databases, sha256)) {
       const key = `${at} ${left.database}`;
-      if (!found.has(key)) found.set(key, { ...left, server: at, bytes: (await server.querySize(left.database)) ?? null });
+      if (!found.has(key))
+        found.set(key, { ...left, server: at, bytes: (await server.querySize(left.database)) ?? null });
     }
   });
   return [...found.values()];

@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { PlanOutdated, RestoreRunning } from './errors.ts';

@@ -41,9 +41,13 @@ export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Pro
       const { component } = place.component;
       const visitors = (await place.server.listClients(place.target.database)).map(({ text }) => text);
       const { leftOut, ...needs } = ready.get(component) ?? { leftOut: [], bytes: 0, doubts: [] };
-      const absent = state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
+      const absent =
+        state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
       previews.push({
-        ...{ component, state, visitors, ...needs },
+        component,
+        state,
+        visitors,
+        ...needs,
         leftOut: leftOut === undefined ? null : [...leftOut, ...absent],
       });
     }

@@ -121,7 +121,8 @@ export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<P
   const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
   const room = ours[0] === wanted ? await wanted.place.server.queryFreeSpace() : undefined;
   if (room === undefined) return { missing: [], doubts: [] };
-  let [least, usual] = [0, 0];
+  let least = 0;
+  let usual = 0;
   for (const one of ours) {
     const bytes = await bytesOf(one);
     // A database can have had free space in its files. A dump has two digits for each byte of binary data.

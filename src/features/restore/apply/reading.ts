@@ -1,10 +1,18 @@
 import type { Facts } from '../../../core/sets/facts.ts';
-import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../../core/sets/positions.ts';
+import {
+  areReadingsConsistent,
+  type ComponentReading,
+  evaluateInvariants,
+  type Reading,
+} from '../../../core/sets/positions.ts';
 import type { SetVerification } from '../../../vault/sets/verify-set.ts';
 import { RestoredDiffers, SetNotProven } from './errors.ts';
 
 /** The parts of a protocol that a restore needs: how to read positions, and their laws. */
-export type Meaning = Pick<NonNullable<SetVerification['protocol']>, 'laws' | 'sameIdentity' | 'positions' | 'contents'>;
+export type Meaning = Pick<
+  NonNullable<SetVerification['protocol']>,
+  'laws' | 'sameIdentity' | 'positions' | 'contents'
+>;
 
 /** A restored component, with its readings at the capture and now. */
 export interface Restored extends ComponentReading {

@@ -6,9 +6,9 @@ import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../core/
 import type { Vault } from '../../../core/vault.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { getTakeoversPrefix } from '../../../vault/layout.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { readTakeoversNewestFirst } from '../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { refuseOld } from './age.ts';
 import { refuseNewer, soundSet } from './apply.ts';
 import { FenceMissing, OldNodeActive } from './errors.ts';
@@ -58,7 +58,9 @@ export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): P
   const captured = capturedNode(plan, set);
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
-  const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () => heirOf(plan, captured, options.vault));
+  const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () =>
+    heirOf(plan, captured, options.vault),
+  );
   const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
   const evidence = (await options.fence?.look(old)) ?? UNPROVED;
   return { old, evidence: damaged.length === 0 ? evidence : lacking(evidence, damaged) };
@@ -69,7 +71,8 @@ const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
 /** Who has had the keys since is then unknown. */
 const lacking = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
   state: state === 'active' ? state : 'unproved',
-  ...{ seen, missing: [...missing, ...damaged.map(({ text }) => text)] },
+  seen,
+  missing: [...missing, ...damaged.map(({ text }) => text)],
 });
 
 interface CapturedNode {
@@ -167,6 +170,10 @@ const takeoverOf = (
   { seen }: FenceEvidence,
   { statement, clock }: RunningNodeOptions,
 ): Omit<Takeover, 'format' | 'n'> => ({
-  ...{ node, seq, to, at: Instant.parse(clock.now().toISOString()), seen: [...seen] },
+  node,
+  seq,
+  to,
+  at: Instant.parse(clock.now().toISOString()),
+  seen: [...seen],
   ...(statement && { statement }),
 });

@@ -1,15 +1,15 @@
 import type { Clock } from '../../../core/ports.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { formatIsoSeconds, type ReadLogWindow, OutsideLog } from '../../../core/restore/points.ts';
+import { formatIsoSeconds, OutsideLog, type ReadLogWindow } from '../../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../../core/restore/rds.ts';
 import {
+  buildRestoreTags,
   type CopyStep,
   type Endpoint,
   type FoundCopy,
-  hasSnapshotTags,
   getNextCopyStep,
+  hasSnapshotTags,
   type RdsTarget,
-  buildRestoreTags,
 } from '../../../core/restore/rds.ts';
 import {
   listDroppedSettings,

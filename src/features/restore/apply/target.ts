@@ -1,20 +1,24 @@
 import { Instant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { toPlannedRestore, type RestorePlan, type Target } from '../../../core/restore/plan.ts';
+import { type RestorePlan, type Target, toPlannedRestore } from '../../../core/restore/plan.ts';
 import {
+  getTargetState,
   isMarkFromPlan,
   MARK_FORMAT,
   parseRestoreMark,
   type RestoreMark,
   type TargetNames,
   type TargetState,
-  getTargetState,
 } from '../../../core/restore/state.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { isDatabaseEmpty, type OpenedDump, openDump, restoreOpenedDump } from '../../../io/postgres/restore.ts';
 import { replaceDatabaseName } from '../../../io/postgres/servers/database-options.ts';
-import { type DatabaseServer, createTargetInUseError, type Renaming } from '../../../io/postgres/servers/database-server.ts';
+import {
+  createTargetInUseError,
+  type DatabaseServer,
+  type Renaming,
+} from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { DatabaseNameTaken, NotTheOwner } from './errors.ts';
 
@@ -173,7 +177,9 @@ export async function lastMark(
   states: readonly RestoreMark['state'][],
 ): Promise<string | undefined> {
   const marks = (await server.listDatabases()).flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
-  const ours = marks.filter((mark) => states.includes(mark.state) && isMarkFromPlan(mark, toPlannedRestore(plan, component)));
+  const ours = marks.filter(
+    (mark) => states.includes(mark.state) && isMarkFromPlan(mark, toPlannedRestore(plan, component)),
+  );
   return ours
     .map(({ at }) => at)
     .toSorted()
@@ -189,8 +195,14 @@ function markOf(
   const { plan: id } = toPlannedRestore(plan, component);
   const mark: RestoreMark = {
     format: MARK_FORMAT,
-    ...{ set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },
-    ...{ state, ...of, at: Instant.parse(clock.now().toISOString()), fencedBy },
+    set: plan.set,
+    manifest: plan.manifest,
+    artifact: component.artifact.sha256,
+    plan: id,
+    state,
+    ...of,
+    at: Instant.parse(clock.now().toISOString()),
+    fencedBy,
     ...(leftOut.length === 0 ? {} : { leftOut: [...leftOut] }),
   };
   return JSON.stringify(mark);

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../core/ports.ts';
-import { toPlannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
+import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
 import { parseRestoreMark, type TargetState } from '../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../io/postgres/servers/database-server.ts';
 import { FenceMissing, PartialUndo } from './errors.ts';

@@ -1,10 +1,14 @@
 import { Instant } from '../../../core/names.ts';
-import { toPlannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
+import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
 import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
 import { areReadingsConsistent, type Reading } from '../../../core/sets/positions.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
-import { type DatabaseServer, createTargetInUseError, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import {
+  createTargetInUseError,
+  type DatabaseServer,
+  withDatabaseServer,
+} from '../../../io/postgres/servers/database-server.ts';
 import { refuseOld } from './age.ts';
 import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
@@ -85,8 +89,14 @@ async function markInPlace(
   if (comment !== null && parseRestoreMark(comment) === undefined) return;
   const { plan: id } = toPlannedRestore(plan, component);
   const mark: RestoreMark = {
-    ...{ format: MARK_FORMAT, set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },
-    ...{ state: 'in-place', at: Instant.parse(clock.now().toISOString()), fencedBy },
+    format: MARK_FORMAT,
+    set: plan.set,
+    manifest: plan.manifest,
+    artifact: component.artifact.sha256,
+    plan: id,
+    state: 'in-place',
+    at: Instant.parse(clock.now().toISOString()),
+    fencedBy,
   };
   await server.comment(database, JSON.stringify(mark));
 }

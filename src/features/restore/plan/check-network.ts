@@ -1,12 +1,12 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { buildLinks, type Part, type StateConflict, describeStateConflict } from '../../../core/restore/fit.ts';
+import { buildLinks, describeStateConflict, type Part, type StateConflict } from '../../../core/restore/fit.ts';
 import { listAffectedParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { getDatabaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
-import { type WaitProgress, computeWaitProgress } from '../../../core/restore/waits.ts';
+import { computeWaitProgress, type WaitProgress } from '../../../core/restore/waits.ts';
 import { findOutsideMembers, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { toKnownReading, type Reading } from '../../../core/sets/positions.ts';
+import { type Reading, toKnownReading } from '../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
@@ -88,7 +88,9 @@ export async function checkNetwork(
     const source = seen.find(({ part }) => part === parts[upper]);
     const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
     const found = trouble(0, 0) ?? findUndoneEvent(parts[lower], source, upTo);
-    return found === undefined ? [] : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
+    return found === undefined
+      ? []
+      : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
   });
   const known = new Set(configured.map(({ id }) => id));
   const unknown = listAffectedParts(
@@ -192,7 +194,10 @@ const isRepaired = ({ parts }: Compared, part: ConfiguredPart): boolean =>
   });
 
 const partOf = ({ id, node, role, reads }: ConfiguredPart, reading: Reading, now: Date): Part => ({
-  ...{ id, node, role, reads },
+  id,
+  node,
+  role,
+  reads,
   states: [{ choice: { kind: 'stay' }, at: now.getTime(), reading }],
 });
 

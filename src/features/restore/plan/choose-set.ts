@@ -5,19 +5,19 @@ import {
   type AcceptableHazard,
   type Candidate,
   type Choice,
-  chooseSet,
-  NoSafeSet,
-  listObjections,
-  type PassedOver,
   type ChooseSetOptions,
+  chooseSet,
+  listObjections,
+  NoSafeSet,
+  type PassedOver,
 } from '../../../core/restore/choose-set.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findUsableSnapshots } from '../../../vault/copies/usable-copy.ts';
-import { listManifestSeqs, NoSuchSet, listVaultNodes, readManifest } from '../../../vault/manifests.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
+import { listManifestSeqs, listVaultNodes, NoSuchSet, readManifest } from '../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 import { loadConfig } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { VaultFlag } from '../../shared/vaults.ts';
@@ -70,7 +70,11 @@ export async function chooseFrom(node: string, wish: SetWish, now: Date, options
 const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
 
 /** The policy of the protocol in the newest set without violations. */
-async function policyFor(node: string, reports: readonly SetReport[], options: VerifySetOptions): Promise<ChooseSetOptions['policy']> {
+async function policyFor(
+  node: string,
+  reports: readonly SetReport[],
+  options: VerifySetOptions,
+): Promise<ChooseSetOptions['policy']> {
   const whole = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
   const manifest = whole && (await readManifest(options.vault, node, seqOf(whole)));
   return manifest === undefined ? NO_LIMIT : options.protocolNamed(manifest.value.protocol).restore;
@@ -177,7 +181,10 @@ export function candidateOf(report: SetReport): Candidate {
         ? textOf(findings)
         : undefined;
   return {
-    ...{ id: set, seq: seqOf(report), sealedAt: sealedAt ?? 'never', expired },
+    id: set,
+    seq: seqOf(report),
+    sealedAt: sealedAt ?? 'never',
+    expired,
     verdict: order.length > 0 ? 'violated' : findings.some(isDoubt) ? 'unknown' : 'proven',
     missing: missing.map(({ about }) => about),
     // This version cannot restore a manifest of a later version.

@@ -1,10 +1,10 @@
 import * as z from 'zod';
+import type { CliContext, CommandResult } from '../../../cli/command.ts';
 import type { ExitCode } from '../../../cli/exit-codes.ts';
 import { drillNouns, drillText } from '../../../cli/render/restore/drill.ts';
-import type { CommandResult, CliContext } from '../../../cli/command.ts';
 import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
 import { getDrillMachineName } from '../../../core/deployed-names.ts';
-import { type Executions, buildExecutionName } from '../../../core/executions.ts';
+import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
 import { isReference } from '../../../core/snapshots/janitor.ts';

@@ -4,15 +4,15 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { getDatabaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { parseCreatedRole, formatPasswordHint } from '../../../io/postgres/dumps/entry-sql.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { formatPasswordHint, parseCreatedRole } from '../../../io/postgres/dumps/entry-sql.ts';
 import { quoteIdentifier } from '../../../io/postgres/quote.ts';
-import { listPreflightItems, findMissingOwnership } from '../../../io/postgres/restores/preflight.ts';
+import { findMissingOwnership, listPreflightItems } from '../../../io/postgres/restores/preflight.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import { type LoadedConfig, getNode } from '../../shared/config.ts';
+import { getNode, type LoadedConfig } from '../../shared/config.ts';
 import { prepareNode } from '../../shared/nodes.ts';
 import { restoreSources } from './sources.ts';
 
@@ -38,9 +38,10 @@ export async function foresee(
         : await askServer(shell, loaded, source, database);
     return [
       ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
-      ...(facts === undefined ? foreseeUnasked(notes, source, database) : listPreflightItems(notes, facts, database)).map(
-        (each) => ({ component, ...each }),
-      ),
+      ...(facts === undefined
+        ? foreseeUnasked(notes, source, database)
+        : listPreflightItems(notes, facts, database)
+      ).map((each) => ({ component, ...each })),
     ];
   });
   return onceEach(plan, [...all.flat(), ...byHand(plan, proof)]);
@@ -110,7 +111,10 @@ function byHand({ components }: RestorePlan, { receipts }: VerifiedSet['proof'])
   });
 }
 
-async function sourcesOf(loaded: LoadedConfig, plan: RestorePlan): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
+async function sourcesOf(
+  loaded: LoadedConfig,
+  plan: RestorePlan,
+): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
   try {
     const node = getNode(loaded.config, plan.node);
     return await restoreSources(loaded, await prepareNode(loaded, node, getDatabaseNames(plan)));
@@ -128,7 +132,12 @@ interface Answer {
   readonly missing: readonly LeftOut[];
 }
 
-async function askServer(shell: CliContext, { config }: LoadedConfig, source: PostgresSource, database: string): Promise<Answer> {
+async function askServer(
+  shell: CliContext,
+  { config }: LoadedConfig,
+  source: PostgresSource,
+  database: string,
+): Promise<Answer> {
   try {
     return await withDatabaseServer(source, { environment: omitSecretVariables(shell.env, config) }, async (server) => {
       const ownership = await server.queryOwnership(database);

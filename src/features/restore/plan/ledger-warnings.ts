@@ -14,7 +14,9 @@ export async function warnOfEarlierVerbs(
   const checks = (getSetLedger(protocol).verbs ?? []).flatMap((verb) => verb.checkRestore ?? []);
   const manifest = checks.length === 0 ? undefined : await readManifest(vault, node, seq);
   if (manifest === undefined) return [];
-  const found = await Promise.all(checks.map((check) => check(manifest.value, createLedgerRecordReader(protocol, vault))));
+  const found = await Promise.all(
+    checks.map((check) => check(manifest.value, createLedgerRecordReader(protocol, vault))),
+  );
   const warnings = found.flat().map((text) => `${set}: ${text}`);
   for (const warning of warnings) warn(warning);
   return warnings;

@@ -6,7 +6,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { getHoldsPrefix } from '../../../vault/layout.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { type LoadedConfig, getNode } from '../../shared/config.ts';
+import { getNode, type LoadedConfig } from '../../shared/config.ts';
 import { ownCommand } from '../../shared/own-command.ts';
 import { type FoundDatabase, findLeftDatabases } from '../apply/left-databases.ts';
 import { prepareStopped } from './prepare-stopped.ts';

@@ -3,7 +3,7 @@ import { defineError } from '../../../core/errors.ts';
 import type { Gone } from '../../../core/replication/failover.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { parseConnection, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { type IdlePrimary, readIdlePrimary } from '../../../io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';

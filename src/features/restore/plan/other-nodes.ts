@@ -1,6 +1,6 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { buildLinks, type Part, type StateConflict, describeStateConflict } from '../../../core/restore/fit.ts';
+import { buildLinks, describeStateConflict, type Part, type StateConflict } from '../../../core/restore/fit.ts';
 import { addPlannedPoint, findPlannedName, type PlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listAffectedParts } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -53,9 +53,11 @@ export async function misfitsOf(
       moved.has(id) ? 'set' in choice && choice.set === findPlannedName(id, planned) : against === undefined,
     );
   return buildLinks(all, laws).flatMap(({ lower, upper, findConflict: trouble }): Misfit[] => {
-    const [reader, source] = [all[lower], all[upper]];
+    const reader = all[lower];
+    const source = all[upper];
     if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
-    const [below, above] = [stateOf(reader), stateOf(source)];
+    const below = stateOf(reader);
+    const above = stateOf(source);
     const found = below < 0 || above < 0 ? undefined : trouble(below, above);
     if (found === undefined) return [];
     const [side, own, other] = moved.has(reader.id)
@@ -77,7 +79,11 @@ const isProved = ({ kind }: StateConflict, side: 'lower' | 'upper'): boolean =>
   ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && side === 'lower');
 
 /** Pairs that would fork now that a restore is undone. Only warns if they cannot be compared: the names have changed already. */
-export async function forksAfterUndo(shell: CliContext, loaded: LoadedConfig, plan: RestorePlan): Promise<readonly string[]> {
+export async function forksAfterUndo(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  plan: RestorePlan,
+): Promise<readonly string[]> {
   const { node, set, components } = plan;
   const choice = { kind: 'set', set } as const;
   const parts = components.map(({ component, role }) => {

@@ -1,8 +1,8 @@
-import { NamesMissing, mapSettingsToRegion } from '../../../core/restore/other-region.ts';
+import { mapSettingsToRegion, NamesMissing } from '../../../core/restore/other-region.ts';
 import type { SnapshotCopy } from '../../../core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { readSnapshotCopy, type UsableSnapshot, findUsableSnapshots } from '../../../vault/copies/usable-copy.ts';
+import { findUsableSnapshots, readSnapshotCopy, type UsableSnapshot } from '../../../vault/copies/usable-copy.ts';
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 
@@ -16,7 +16,11 @@ export interface FromCopies {
  * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
  * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
-export async function fromCopies({ config }: LoadedConfig, vault: Vault, manifest: StoredManifest): Promise<FromCopies> {
+export async function fromCopies(
+  { config }: LoadedConfig,
+  vault: Vault,
+  manifest: StoredManifest,
+): Promise<FromCopies> {
   const { aws } = config;
   if (aws === undefined) return { snapshots: new Map(), notes: {} };
   const names = config.restore?.otherRegion;

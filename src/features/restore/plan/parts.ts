@@ -8,17 +8,17 @@ import { ComponentName, type NodeName } from '../../../core/names.ts';
 import type { QueryFacts } from '../../../core/ports.ts';
 import type { Part } from '../../../core/restore/fit.ts';
 import { listAffectedParts, type PartRef } from '../../../core/restore/network-plan.ts';
-import { listFitTimes, type RestoreEntry, listComponentRestores } from '../../../core/restore/restore-log.ts';
+import { listComponentRestores, listFitTimes, type RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Invariant, Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { type Promotion, queryPromotion } from '../../../io/postgres/replication/promotion.ts';
 import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
 import { readRestoreEntries } from '../../../vault/restores.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import { positionsOf } from '../../backup/capture/positions.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
@@ -55,7 +55,11 @@ export const configuredParts = ({ config }: LoadedConfig): ConfiguredPart[] =>
     return Object.entries(node.components).map(([component, { role = component, reads }]) => {
       const name = ComponentName.parse(component);
       return {
-        ...{ id: `${node.name}/${component}`, node: node.name, component: name, role, config: node },
+        id: `${node.name}/${component}`,
+        node: node.name,
+        component: name,
+        role,
+        config: node,
         ...(reads !== undefined && { reads: `${node.name}/${reads}` }),
       };
     });
@@ -151,10 +155,12 @@ export const readAgeLimit = (node: SetNode): AgeLimit => ({
 
 /** A node that may be stopped. */
 export async function preparedNode(loaded: LoadedConfig, node: SetNode, vault: Vault): Promise<PreparedNode> {
-  const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch((error: unknown) => {
-    if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
-    throw error;
-  });
+  const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch(
+    (error: unknown) => {
+      if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
+      throw error;
+    },
+  );
   return (await prepareStopped(loaded, node, vault, newest)).node;
 }
 

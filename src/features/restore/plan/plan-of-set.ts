@@ -16,13 +16,13 @@ import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { SNAPSHOT_CONTENT } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { listFetchedComponents, getProtocol, getSetLedger } from '../../../protocols/registry.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { getProtocol, getSetLedger, listFetchedComponents } from '../../../protocols/registry.ts';
 import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { type LoadedConfig, getNode } from '../../shared/config.ts';
+import { getNode, type LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { type Given, ownCommand } from '../../shared/own-command.ts';
 import { goingOn } from '../apply/earlier-plan.ts';
@@ -66,7 +66,9 @@ export async function planOfSet(
   const input: PlanInput = {
     id: randomUUID(),
     createdAt: Instant.parse(now.toISOString()),
-    ...{ vault: vault.url, manifest: set.manifest, digest: sha256 },
+    vault: vault.url,
+    manifest: set.manifest,
+    digest: sha256,
     artifacts: Object.fromEntries(artifacts.map(({ component, artifact }) => [component, artifact])),
     targets: await targetsOf(set, found?.node, { vault, copies: copies?.snapshots }, (component, encrypted) => {
       const words = ['restore', '--only', component, '--set', set.report.set, '--to', 'FILE'];
@@ -176,7 +178,9 @@ async function targetsOf(
   const targets: Record<string, PlannedTarget> = {};
   // A node that has databases must stand still for them: it takes nothing then.
   const taking =
-    node === undefined || node.databases.size > 0 ? [] : listFetchedComponents(node.node).filter(({ restoreIntoNode: putBack }) => putBack);
+    node === undefined || node.databases.size > 0
+      ? []
+      : listFetchedComponents(node.node).filter(({ restoreIntoNode: putBack }) => putBack);
   for (const { component, artifact } of proof.artifacts) {
     const source = node?.databases.get(component);
     const running = taking.find((each) => each.component === component);

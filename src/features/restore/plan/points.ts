@@ -2,24 +2,24 @@ import type { CliContext } from '../../../cli/command.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { parseUserTime } from '../../../core/parse-time.ts';
 import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
   APART_SECONDS,
+  assertClockMatchesRds,
+  assertClockSkewWithinMargin,
   type ClockRange,
+  chooseRestorePoints,
   createRoleDelayLookup,
   type Logged,
   LogMissing,
   type LogWindow,
   type Point,
-  chooseRestorePoints,
-  assertClockSkewWithinMargin,
-  assertClockMatchesRds,
 } from '../../../core/restore/points.ts';
 import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { parseUserTime } from '../../../core/parse-time.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
@@ -86,7 +86,11 @@ export async function pointsMeant(
   const delays = computeServerDelays(new Map(parts.map(({ id }) => [id, logAt(id)])), pairs, apart);
   // The time that a person gives is that of applications, even if none of them goes back.
   const least = Math.min(...parts.map(({ role }) => createRoleDelayLookup(laws, apart)(role)));
-  const found = chooseRestorePoints(time, logs, ({ parts: [part] }) => least + (delays.get(logAt(part?.id ?? '')) ?? 0));
+  const found = chooseRestorePoints(
+    time,
+    logs,
+    ({ parts: [part] }) => least + (delays.get(logAt(part?.id ?? '')) ?? 0),
+  );
   const points = new Map<string, Point>();
   for (const { id, planServer, parts: same } of logs) {
     const point = found.get(id);
@@ -147,7 +151,11 @@ async function clockOf(shell: CliContext, loaded: LoadedConfig, part: Configured
   if (postgres === undefined) return undefined;
   try {
     const source = await resolvePostgresSource(loaded, postgres);
-    return await measureClockOffset(source, () => shell.clock.now().getTime(), omitSecretVariables(shell.env, loaded.config));
+    return await measureClockOffset(
+      source,
+      () => shell.clock.now().getTime(),
+      omitSecretVariables(shell.env, loaded.config),
+    );
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

@@ -1,7 +1,7 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { Instant, NetworkName, NodeName, formatSetId } from '../../../core/names.ts';
+import { formatSetId, Instant, NetworkName, NodeName } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -9,7 +9,12 @@ import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { appendRestoreEntry, readRestoresNewestFirst, computePlanDigest, recordRestore } from '../../../vault/restores.ts';
+import {
+  appendRestoreEntry,
+  computePlanDigest,
+  readRestoresNewestFirst,
+  recordRestore,
+} from '../../../vault/restores.ts';
 import { type LoadedConfig, openSigner } from '../../shared/config.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
@@ -122,8 +127,14 @@ async function recordOnce(
       const set = newest && { set: formatSetId(node, newest.value.seq), manifest: newest.sha256 };
       const at = new Date(Math.max(...missing.map((each) => each.at)));
       await appendRestoreEntry(vault, await openSigner(loaded), {
-        ...{ network: NetworkName.parse(loaded.config.network), node, ...set, plan: digest, act },
-        ...{ at: Instant.parse(at.toISOString()), user: userHere(), by: userHere() },
+        network: NetworkName.parse(loaded.config.network),
+        node,
+        ...set,
+        plan: digest,
+        act,
+        at: Instant.parse(at.toISOString()),
+        user: userHere(),
+        by: userHere(),
         databases: missing.map(({ database }) => database),
       });
     }

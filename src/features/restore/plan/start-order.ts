@@ -25,7 +25,10 @@ export const withStart = (command: Command): Command =>
     .option('--stay <time>', 'with --healthy: how long it must stay healthy; default: 60 seconds');
 
 /** What a drill starts at its end. Undefined without `--start`. */
-export async function startOf(shell: CliContext, { start, healthy, stay }: StartFlags): Promise<StartOrder | undefined> {
+export async function startOf(
+  shell: CliContext,
+  { start, healthy, stay }: StartFlags,
+): Promise<StartOrder | undefined> {
   if (start === undefined) {
     if (healthy === undefined && stay === undefined) return undefined;
     throw new UsageError('--healthy and --stay are about what --start starts', 'Add --start COMMAND.');

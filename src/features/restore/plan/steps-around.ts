@@ -1,7 +1,7 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { type Deployment, buildDeploymentSteps } from '../../../core/restore/deployments.ts';
+import { buildDeploymentSteps, type Deployment } from '../../../core/restore/deployments.ts';
 import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
@@ -47,7 +47,12 @@ export interface NodeSteps {
 }
 
 /** The steps of a node that has no restore plan of its own. It may be stopped. */
-export async function stepsOfNode(shell: CliContext, loaded: LoadedConfig, vault: Vault, config: SetNode): Promise<NodeSteps> {
+export async function stepsOfNode(
+  shell: CliContext,
+  loaded: LoadedConfig,
+  vault: Vault,
+  config: SetNode,
+): Promise<NodeSteps> {
   const node = await preparedNode(loaded, config, vault);
   return { node: config.name, deployment: await stepsAround(shell, loaded, node, node.protocol) };
 }

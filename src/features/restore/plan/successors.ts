@@ -4,7 +4,7 @@ import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Gone, StandbyState, Successor } from '../../../core/replication/failover.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
-import { parseConnection, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { readStandby } from '../../../io/postgres/replication/standby.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
@@ -53,7 +53,8 @@ export async function readMoved(
     const { id, node, role, reads, config } = part;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
     const { state, said } = await readStandby(source, found.idle?.end, options, (ask) => readingNow(part, ledger, ask));
-    const [from, to] = [describeSource(old), describeSource(source)];
+    const from = describeSource(old);
+    const to = describeSource(source);
     const mistaken = found.idle && mistakenFor(found.idle.server, state.server);
     if (mistaken !== undefined) {
       throw new UsageError(`the standby of ${id}, ${to}, is ${mistaken} ${from}`, 'Correct `replication.standby`.');

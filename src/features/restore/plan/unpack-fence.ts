@@ -30,7 +30,11 @@ export async function fenceUnpacking(shell: CliContext, unpacking: Unpacking): P
   if (state === 'active') throw new OldNodeActive(node, seen);
   if (state === 'unproved' && statement === undefined) throw new FenceMissing(node, missing);
   await recordTakeover(options.vault, {
-    ...{ node, seq, at: Instant.parse(shell.clock.now().toISOString()), to: placeOf(to), seen: [...seen] },
+    node,
+    seq,
+    at: Instant.parse(shell.clock.now().toISOString()),
+    to: placeOf(to),
+    seen: [...seen],
     ...(statement && { statement }),
   });
   shell.note(`${component} has the keys of ${node}: start it only once`);

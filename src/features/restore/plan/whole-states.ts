@@ -1,11 +1,16 @@
 import type { CliContext } from '../../../cli/command.ts';
-import { chooseStates, type Decided, type Decision, listRequiredUnreadParts } from '../../../core/restore/choose-states.ts';
+import {
+  chooseStates,
+  type Decided,
+  type Decision,
+  listRequiredUnreadParts,
+} from '../../../core/restore/choose-states.ts';
 import type { Part, State } from '../../../core/restore/fit.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
-import { getManifestKey } from '../../../vault/layout.ts';
 import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { type VerifySetOptions, verifyComponentBytes, loadVerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { getManifestKey } from '../../../vault/layout.ts';
+import { loadVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../vault/verify/verified-set.ts';
 import { PositionUnread, type Surveyed } from './parts.ts';
 
 export interface WholeOptions {
@@ -23,7 +28,11 @@ export interface WholeOptions {
  * Chooses states as `chooseStates` does, reads every byte that they need of their sets, and chooses again if some are
  * damaged: a restore that finds it out later leaves a network of which one half is restored. Rejects with `PositionUnread`.
  */
-export async function chooseWholeStates(shell: CliContext, surveyed: Surveyed, options: WholeOptions): Promise<Decided> {
+export async function chooseWholeStates(
+  shell: CliContext,
+  surveyed: Surveyed,
+  options: WholeOptions,
+): Promise<Decided> {
   /** What was read, by `keyOf`. */
   const damage = new Map<string, string | undefined>();
   for (;;) {

@@ -10,7 +10,7 @@ import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost
 import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type NodeLoad } from '../../../core/cost/cost.ts';
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
-import { Prices, getRegionPrices } from '../../../core/cost/prices.ts';
+import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
 import type { Finding } from '../../../core/proof.ts';
 import { countMaxSets } from '../../../core/snapshots/budget.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
@@ -81,7 +81,8 @@ export async function costOf(
   const secondRegion = config.secondVault?.s3 !== undefined;
   const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
   const load = { nodes: loads, chains: ofChains, deployed, s3: s3 !== undefined, secondRegion };
-  const [backup, chain] = [parseAllowedMachine(await workflowDefinition('backup')), parseAllowedMachine(await workflowDefinition('chain'))];
+  const backup = parseAllowedMachine(await workflowDefinition('backup'));
+  const chain = parseAllowedMachine(await workflowDefinition('chain'));
   const cost = estimateMonthlyCost({ backup, chain }, load, prices);
   const members = await memberCosts({ config, region }, vault, overrides);
   if (members.length > 0) for (const text of ofMembers()) assumptions.add(text);
@@ -106,7 +107,9 @@ async function loadOf(
     assume(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
   }
   return {
-    ...{ onAws, everySeconds, waves: plan.waves.map((wave) => wave.length) },
+    onAws,
+    everySeconds,
+    waves: plan.waves.map((wave) => wave.length),
     edges: Object.values(plan.predecessors).reduce((sum, before) => sum + before.length, 0),
     hasSecrets: onAws && (getSetLedger(node.protocol).secretsOnAws ?? 0) > 0,
     storedBytes: newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : storedIn(newest),
@@ -139,7 +142,9 @@ const newestSet = async (vault: Vault, node: string): Promise<StoredManifest | u
   const seq = await findNewestSetSeq(vault, node);
   // `status` and `verify` report the damage.
   const damaged: Finding[] = [];
-  return seq === 0 ? undefined : readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
+  return seq === 0
+    ? undefined
+    : readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
 };
 
 const storedIn = ({ value }: StoredManifest): number =>

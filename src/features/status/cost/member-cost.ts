@@ -3,9 +3,9 @@ import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ChainRecord } from '../../../core/chain/chain.ts';
 import type { Shipment } from '../../../core/cost/member-calls.ts';
-import { type MemberCost, estimateMemberCost } from '../../../core/cost/member-cost.ts';
+import { estimateMemberCost, type MemberCost } from '../../../core/cost/member-cost.ts';
 import { MONTH_SECONDS } from '../../../core/cost/month.ts';
-import { type Prices, getRegionPrices } from '../../../core/cost/prices.ts';
+import { getRegionPrices, type Prices } from '../../../core/cost/prices.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { allowsReadBack } from '../../../core/members/read-back.ts';
@@ -13,7 +13,7 @@ import type { Finding } from '../../../core/proof.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import { getChainManifestsPrefix, getChainPrefix, parseKeyNumber, getRecordsPrefix } from '../../../vault/layout.ts';
+import { getChainManifestsPrefix, getChainPrefix, getRecordsPrefix, parseKeyNumber } from '../../../vault/layout.ts';
 import { readHeadManifest } from '../../../vault/manifest-log.ts';
 import { listVaultNodes } from '../../../vault/manifests.ts';
 import { readMembers } from '../../../vault/members/members.ts';
@@ -59,7 +59,11 @@ export async function memberCosts(
         : total(own.map(([node, { newest }]) => times(taken(newest), runsOf(node) / runsAMonth)));
     const shipments = { history: total(own.map(([, { history }]) => taken(history))), run, runsAMonth };
     const load = { member, ownKey, reads, elsewhere: place !== region, onAws: config.aws !== undefined, ...shipments };
-    return estimateMemberCost(load, getRegionPrices(region, overrides).prices, getRegionPrices(place, overrides).prices);
+    return estimateMemberCost(
+      load,
+      getRegionPrices(region, overrides).prices,
+      getRegionPrices(place, overrides).prices,
+    );
   });
 }
 
@@ -87,7 +91,8 @@ function bucketOf(member: Member): Bucket[] {
   const { destination, state, chains } = member;
   if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
   const { region, kmsKey } = destination;
-  const [ownKey, chainFiles] = [kmsKey !== undefined, wantsChainFiles(member)];
+  const ownKey = kmsKey !== undefined;
+  const chainFiles = wantsChainFiles(member);
   return [{ member: member.member, region, ownKey, reads: allowsReadBack(member), chains, chainFiles }];
 }
 
@@ -122,19 +127,29 @@ export async function chainSizes(vault: Vault, node: string): Promise<{ history:
 }
 
 const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: Sized): Shipment => ({
-  ...{ manifests, records, files: 0, objects: objects - files, bytes: bytes - fileBytes },
+  manifests,
+  records,
+  files: 0,
+  objects: objects - files,
+  bytes: bytes - fileBytes,
 });
 
 const times = ({ manifests, records, files, objects, bytes }: Shipment, by: number): Shipment => ({
-  ...{ manifests: manifests * by, records: records * by },
-  ...{ files: files * by, objects: objects * by, bytes: bytes * by },
+  manifests: manifests * by,
+  records: records * by,
+  files: files * by,
+  objects: objects * by,
+  bytes: bytes * by,
 });
 
 const total = (all: readonly Shipment[]): Shipment =>
   all.reduce(
     (sum, { manifests, records, files, objects, bytes }) => ({
-      ...{ manifests: sum.manifests + manifests, records: sum.records + records },
-      ...{ files: sum.files + files, objects: sum.objects + objects, bytes: sum.bytes + bytes },
+      manifests: sum.manifests + manifests,
+      records: sum.records + records,
+      files: sum.files + files,
+      objects: sum.objects + objects,
+      bytes: sum.bytes + bytes,
     }),
     NOTHING,
   );

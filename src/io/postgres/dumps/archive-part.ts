@@ -68,7 +68,8 @@ function encodeHead({ count }: ArchiveHead, bytes: Buffer, entries: readonly Sel
   const slice = ({ start, end }: Span) => bytes.subarray(start, end);
   const written = entries.flatMap(({ entry: { at }, sql, sqlPrefix: first = '', defaultTablespace }) => {
     const sqlStart = at.sql.start + INTEGER_BYTES;
-    const text = sql === undefined ? [Buffer.from(first), slice({ start: sqlStart, end: at.sql.end })] : [Buffer.from(sql)];
+    const text =
+      sql === undefined ? [Buffer.from(first), slice({ start: sqlStart, end: at.sql.end })] : [Buffer.from(sql)];
     return [
       slice({ start: at.start, end: at.sql.start }),
       ...(sql === undefined && first === '' ? [slice(at.sql)] : [encodeTextField(text)]),

@@ -1,5 +1,13 @@
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { type Fields, INTEGER_BYTES, getStreamOffset, readFields, skipBytes, parseByteField, parseIntegerField } from './fields.ts';
+import {
+  type Fields,
+  getStreamOffset,
+  INTEGER_BYTES,
+  parseByteField,
+  parseIntegerField,
+  readFields,
+  skipBytes,
+} from './fields.ts';
 import { getBytesRead, type Input, type Parser } from './parser.ts';
 
 /**

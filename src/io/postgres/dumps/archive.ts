@@ -4,21 +4,21 @@ import { freeChunk } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { type ArchiveHead, readHead, type TocEntry } from './archive-toc.ts';
 import { createCopyRowReader, createCopyRowSkipper, type RowReader } from './copy-text.ts';
-import { INTEGER_BYTES, readFields, parseIntegerField } from './fields.ts';
-import { type FactFolds, createFactFolds } from './fold-facts.ts';
-import { createInsertRowReader, createInsertRowSkipper, createInsertHandler } from './insert-statement.ts';
+import { INTEGER_BYTES, parseIntegerField, readFields } from './fields.ts';
+import { createFactFolds, type FactFolds } from './fold-facts.ts';
+import { createInsertHandler, createInsertRowReader, createInsertRowSkipper } from './insert-statement.ts';
 import {
+  createParsingReader,
   getBytesRead,
   hasMore,
   type Input,
   type Parser,
   type Pending,
-  createParsingReader,
   readByte,
   refill,
 } from './parser.ts';
 import type { DumpReader, DumpReading } from './reader.ts';
-import { parseAttachPartition, parseCopyColumns, toTableKey, parseTableShape } from './table-shape.ts';
+import { parseAttachPartition, parseCopyColumns, parseTableShape, toTableKey } from './table-shape.ts';
 
 const DATA_BLOCK = 1;
 /** A block of large objects: for each its OID, then its chunks. OID 0 ends the block. */
@@ -148,11 +148,14 @@ export function createEntryRowReader(entry: TocEntry, head: ArchiveHead, folds: 
   if (sink === undefined) return undefined;
   const encoding = head.entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
-  return isInserted ? createInsertRowReader(createInsertHandler(folds.createSink)) : createCopyRowReader(sink.wanted, sink.addRow);
+  return isInserted
+    ? createInsertRowReader(createInsertHandler(folds.createSink))
+    : createCopyRowReader(sink.wanted, sink.addRow);
 }
 
 /** Returns a reader that only checks that the entry's rows are complete. */
-export const createRowSkipper = ({ copy }: TocEntry): RowReader => (copy === '' ? createInsertRowSkipper() : createCopyRowSkipper());
+export const createRowSkipper = ({ copy }: TocEntry): RowReader =>
+  copy === '' ? createInsertRowSkipper() : createCopyRowSkipper();
 
 const CONVERT_TO_SQL_REMEDY = 'Convert it with `pg_restore -f dump.sql FILE`, and use dump.sql.';
 
@@ -167,7 +170,12 @@ const DECODED_BYTES = 256 * 1024;
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 
 /** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
-function createDecodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: () => void, pending: Pending): Sink {
+function createDecodingSink(
+  decoder: Inflate | ZstdDecompress,
+  rows: RowReader,
+  end: () => void,
+  pending: Pending,
+): Sink {
   const decoded = new Promise<void>((resolve, reject) => {
     const feed = (buffer: Buffer) => {
       try {

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { Instant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
-import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
+import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DumpCutShort } from '../errors.ts';
 import { createToolError } from '../failures.ts';
 import type { LargeProgram } from '../program.ts';
@@ -68,7 +68,9 @@ async function storeDump(connection: Connection, snapshot: Snapshot, options: Du
   const pgDump = await startLargeTool('pg_dump', connection, args, options);
   pgDump.stdin.end();
   const close = pgDump.stop;
-  return withResource({ close }, options.signal, () => options.store(streamVerifiedDump(pgDump, connection, snapshot, options)));
+  return withResource({ close }, options.signal, () =>
+    options.store(streamVerifiedDump(pgDump, connection, snapshot, options)),
+  );
 }
 
 /** The dump's bytes. Fails at the end unless `pg_dump` succeeded and wrote a complete archive. */

@@ -6,7 +6,8 @@ import { unquoteIdentifier } from './table-shape.ts';
 /** Splits an entry's SQL into statements. `pg_dump` starts each on a new line. */
 export function splitStatements(sql: string): string[] {
   const statements: string[] = [];
-  let [open, quote] = ['', ''];
+  let open = '';
+  let quote = '';
   for (const line of sql.split('\n')) {
     const end = scanStatementEnd(line, quote);
     quote = end.quote;
@@ -29,9 +30,21 @@ export const existsInNewDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
 const TABLE_KINDS = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];
 /** Kinds that need only their name to change the owner. Source: `_getObjectDescription` of `pg_backup_archiver.c`. */
 const KINDS_WITH_PLAIN_NAME = [
-  ...['COLLATION', 'CONVERSION', 'DOMAIN', 'FOREIGN TABLE', 'STATISTICS', 'TEXT SEARCH CONFIGURATION'],
-  ...['TEXT SEARCH DICTIONARY', 'TYPE', 'EVENT TRIGGER', 'FOREIGN DATA WRAPPER', 'PROCEDURAL LANGUAGE', 'PUBLICATION'],
-  ...['SCHEMA', 'SERVER', 'SUBSCRIPTION'],
+  'COLLATION',
+  'CONVERSION',
+  'DOMAIN',
+  'FOREIGN TABLE',
+  'STATISTICS',
+  'TEXT SEARCH CONFIGURATION',
+  'TEXT SEARCH DICTIONARY',
+  'TYPE',
+  'EVENT TRIGGER',
+  'FOREIGN DATA WRAPPER',
+  'PROCEDURAL LANGUAGE',
+  'PUBLICATION',
+  'SCHEMA',
+  'SERVER',
+  'SUBSCRIPTION',
 ];
 /** Kinds whose name has arguments. The DROP statement has them. */
 const KINDS_WITH_ARGUMENTS = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 'OPERATOR CLASS', 'OPERATOR FAMILY'];
@@ -52,7 +65,8 @@ export function buildOwnerStatements({ kind, tag, schema, sql, drop }: TocEntry,
       ),
     ];
   if (kind === 'BLOB') return [buildAlterOwner(`LARGE OBJECT ${tag}`)];
-  if (kind === 'BLOB METADATA') return parseLargeObjectIds(sql).map((number) => buildAlterOwner(`LARGE OBJECT ${number}`));
+  if (kind === 'BLOB METADATA')
+    return parseLargeObjectIds(sql).map((number) => buildAlterOwner(`LARGE OBJECT ${number}`));
   return [];
 }
 
@@ -80,7 +94,9 @@ const POLICY_ROLES =
 export function parseRequiredRoles(statement: string): string[] {
   const owner = (OWNED_BY.exec(statement) ?? DEFAULT_PRIVILEGES.exec(statement))?.[1];
   const policy = POLICY_ROLES.exec(statement)?.[1]?.match(/"(?:[^"]|"")+"|[^\s",]+/g) ?? [];
-  return [parseGrantee(statement) ?? [], owner ?? [], policy.filter((name) => name !== 'PUBLIC')].flat().map(unquoteIdentifier);
+  return [parseGrantee(statement) ?? [], owner ?? [], policy.filter((name) => name !== 'PUBLIC')]
+    .flat()
+    .map(unquoteIdentifier);
 }
 
 const SETTING = /SET ("[^"]+"|[\w.]+) TO /;
@@ -107,7 +123,9 @@ const ABOUT_ROLES = new RegExp(`^(?:GRANT ${NAME} TO ${NAME};|ALTER ROLE ${NAME}
 
 /** Returns the roles in a membership grant (`GRANT a TO b`) or in `ALTER ROLE … SET`. */
 export const parseAffectedRoles = (statement: string): string[] =>
-  (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) => (name === undefined ? [] : [unquoteIdentifier(name)]));
+  (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) =>
+    name === undefined ? [] : [unquoteIdentifier(name)],
+  );
 
 /** Returns an entry's SQL for display. Masks the string literals of kinds that may hold credentials. */
 export const redactEntrySql = ({ kind, sql }: TocEntry): string =>
@@ -124,4 +142,6 @@ export const buildCreateRoleSql = (role: string): string => `CREATE ROLE ${quote
 
 /** Returns a reminder to set a password if the statement creates a login role. Sets do not contain passwords. */
 export const formatPasswordHint = (statement: string): string =>
-  parseCreatedRole(statement) !== undefined && / LOGIN\b/.test(statement) ? '; if it logs in with a password, set one' : '';
+  parseCreatedRole(statement) !== undefined && / LOGIN\b/.test(statement)
+    ? '; if it logs in with a password, set one'
+    : '';

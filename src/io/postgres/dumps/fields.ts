@@ -52,7 +52,8 @@ export function skipBytes(fields: Fields, count: number): boolean {
   return true;
 }
 
-export const parseByteField = (fields: Fields): number => (skipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0);
+export const parseByteField = (fields: Fields): number =>
+  skipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0;
 
 export const INTEGER_BYTES = 5;
 

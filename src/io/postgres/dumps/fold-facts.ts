@@ -6,8 +6,8 @@ import {
   type Facts,
 } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { type Slice, decodeByteString } from './copy-text.ts';
-import { createAllRowsCollector, type RowCollector, createMaxRowsCollector } from './row-collectors.ts';
+import { decodeByteString, type Slice } from './copy-text.ts';
+import { createAllRowsCollector, createMaxRowsCollector, type RowCollector } from './row-collectors.ts';
 import { type TableShape, toTableKey } from './table-shape.ts';
 
 /** Tables in a dump, as far as the queries need them. */
@@ -71,9 +71,11 @@ export function createFactFolds(queries: readonly FactQuery[], dumped: DumpedTab
 
 function createFold(query: FactQuery, shape: TableShape, { shapes, parents }: DumpedTables): Fold {
   const ownKey = toTableKey(shape.schema, shape.table);
-  const isPart = (key: string | undefined): boolean => key === ownKey || (key !== undefined && isPart(parents.get(key)));
+  const isPart = (key: string | undefined): boolean =>
+    key === ownKey || (key !== undefined && isPart(parents.get(key)));
   const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => toTableKey(schema, table));
-  const rows = query.max === undefined ? createAllRowsCollector() : createMaxRowsCollector(shape.integers.has(query.max));
+  const rows =
+    query.max === undefined ? createAllRowsCollector() : createMaxRowsCollector(shape.integers.has(query.max));
   return { query, shape, sources: leaves.filter(isPart), queriedColumns: getQueriedColumns(query), rows };
 }
 
@@ -85,10 +87,14 @@ const acceptsTableRows = ({ sources, shape }: Fold, key: string): boolean =>
 export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
   max === undefined ? columns : [...columns, max];
 
-const findMissingColumn = ({ queriedColumns: asked, shape }: Fold): string | undefined => asked.find((name) => !shape.columns.includes(name));
+const findMissingColumn = ({ queriedColumns: asked, shape }: Fold): string | undefined =>
+  asked.find((name) => !shape.columns.includes(name));
 
 function createFoldSink(folds: readonly Fold[], columns: readonly string[]): RowSink {
-  const fed = folds.map((fold) => ({ fold, places: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)) }));
+  const fed = folds.map((fold) => ({
+    fold,
+    places: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
+  }));
   return {
     wanted: [...new Set(fed.flatMap(({ places: indexes }) => indexes))].sort((a, b) => a - b),
     addRow(values) {

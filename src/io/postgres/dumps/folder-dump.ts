@@ -3,12 +3,18 @@ import { join } from 'node:path';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { buildArchiveReading, createEntryRowReader, createArchiveFolds, createRowSkipper, assertRowsComplete } from './archive.ts';
+import {
+  assertRowsComplete,
+  buildArchiveReading,
+  createArchiveFolds,
+  createEntryRowReader,
+  createRowSkipper,
+} from './archive.ts';
 import { readHead, type TocEntry } from './archive-toc.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { parseBytes } from './parser.ts';
 import type { DumpReading } from './reader.ts';
-import { TOC_FILE, hasRows } from './tar-dump.ts';
+import { hasRows, TOC_FILE } from './tar-dump.ts';
 
 /** Number of files read at once. Each is decompressed on its own thread. */
 const FILE_CONCURRENCY = 4;

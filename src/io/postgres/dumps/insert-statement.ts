@@ -1,7 +1,7 @@
 import { DumpDamaged } from '../errors.ts';
-import { escapeCopy, type RowReader, toSlice, decodeByteString } from './copy-text.ts';
+import { decodeByteString, escapeCopy, type RowReader, toSlice } from './copy-text.ts';
 import type { FactFolds, RowSink } from './fold-facts.ts';
-import { scanStatementEnd, type OpenQuote } from './sql-statement.ts';
+import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
 import { parseTableKey, splitNames } from './table-shape.ts';
 
 /** An `INSERT` from `pg_dump`. It has only literals. */

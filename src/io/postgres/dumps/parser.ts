@@ -27,7 +27,9 @@ export function createParsingReader<T>(parse: (input: Input, pending: Pending) =
   return {
     push(bytes) {
       parser.next(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
-      return pending.beforeNextChunk.length === 0 ? undefined : Promise.all(pending.beforeNextChunk.splice(0)).then(() => undefined);
+      return pending.beforeNextChunk.length === 0
+        ? undefined
+        : Promise.all(pending.beforeNextChunk.splice(0)).then(() => undefined);
     },
     async end() {
       await Promise.all(pending.atEnd);

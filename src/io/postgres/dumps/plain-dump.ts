@@ -1,12 +1,19 @@
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { createCopyRowReader, createCopyRowSkipper, decodeByteString } from './copy-text.ts';
-import { type FactFolds, createFactFolds, type RowSink } from './fold-facts.ts';
+import { createFactFolds, type FactFolds, type RowSink } from './fold-facts.ts';
 import { createInsertHandler } from './insert-statement.ts';
-import { getBytesRead, hasMore, type Input, type Parser, createParsingReader, refill } from './parser.ts';
+import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, refill } from './parser.ts';
 import type { DumpReader, DumpReading } from './reader.ts';
-import { scanStatementEnd, type OpenQuote } from './sql-statement.ts';
-import { parseAttachPartition, parseCopyColumns, parseCreateTable, parseTableKey, type TableShape, toTableKey } from './table-shape.ts';
+import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
+import {
+  parseAttachPartition,
+  parseCopyColumns,
+  parseCreateTable,
+  parseTableKey,
+  type TableShape,
+  toTableKey,
+} from './table-shape.ts';
 
 /**
  * Reads `pg_dump`'s plain SQL to its last line: nothing else shows that the dump is complete. Rows come from `COPY …
@@ -164,7 +171,8 @@ function getOrCreateFolds(dump: DumpState): FactFolds {
 
 function* readStatement(sql: string, input: Input, dump: DumpState): Parser<void> {
   if (sql.startsWith('INSERT INTO ')) return dump.onInsert(sql);
-  if (sql.startsWith('COPY ') && sql.endsWith(' FROM stdin;')) return yield* readCopyRows(decodeByteString(sql), input, dump);
+  if (sql.startsWith('COPY ') && sql.endsWith(' FROM stdin;'))
+    return yield* readCopyRows(decodeByteString(sql), input, dump);
   if (sql.startsWith('SET standard_conforming_strings = off')) throw new UnsupportedDump('its strings have escapes');
   if (/^SET client_encoding = '(?!UTF8'|SQL_ASCII')/.test(sql)) dump.encoding = sql;
   const text = decodeByteString(sql);

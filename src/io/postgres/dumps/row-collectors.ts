@@ -1,5 +1,5 @@
 import { FACT_ROWS_LIMIT } from '../../../core/sets/facts.ts';
-import { type Slice, toSlice, decodeSlice } from './copy-text.ts';
+import { decodeSlice, type Slice, toSlice } from './copy-text.ts';
 
 /** Collects the rows that answer a query. Stops at `FACT_ROWS_LIMIT` plus one, so that an overflow is detectable. */
 export interface RowCollector {
@@ -15,7 +15,8 @@ export function createAllRowsCollector(): RowCollector {
   const rows: (string | null)[][] = [];
   return {
     add(values, indexes) {
-      if (rows.length <= FACT_ROWS_LIMIT) rows.push(indexes.map((columnIndex) => decodeSlice(values[columnIndex] ?? NULL)));
+      if (rows.length <= FACT_ROWS_LIMIT)
+        rows.push(indexes.map((columnIndex) => decodeSlice(values[columnIndex] ?? NULL)));
     },
     getRows: () => rows,
   };

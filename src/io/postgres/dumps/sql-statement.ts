@@ -5,7 +5,10 @@ export type OpenQuote = string;
 const MARK = /['";]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/g;
 
 /** Whether a statement ends with this line of SQL. Does not support backslash escapes and block comments. */
-export function scanStatementEnd(line: string, open: OpenQuote): { readonly quote: OpenQuote; readonly ended: boolean } {
+export function scanStatementEnd(
+  line: string,
+  open: OpenQuote,
+): { readonly quote: OpenQuote; readonly ended: boolean } {
   let quote = open;
   let ended = false;
   for (let at = 0; at < line.length; ) {

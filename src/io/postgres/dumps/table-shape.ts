@@ -47,7 +47,9 @@ const CREATED = new RegExp(`^CREATE (?:UNLOGGED )?TABLE (${NAME})\\.(${NAME}) `)
 /** Undefined if the statement does not create a table. */
 export function parseCreateTable(sql: string): TableShape | undefined {
   const [, schema, table] = CREATED.exec(sql) ?? [];
-  return schema === undefined || table === undefined ? undefined : parseTableShape(unquoteIdentifier(schema), unquoteIdentifier(table), sql);
+  return schema === undefined || table === undefined
+    ? undefined
+    : parseTableShape(unquoteIdentifier(schema), unquoteIdentifier(table), sql);
 }
 
 const QUALIFIED = new RegExp(`^(${NAME})\\.(${NAME})`);

@@ -1,8 +1,8 @@
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { buildArchiveReading, createEntryRowReader, createArchiveFolds, assertRowsComplete } from './archive.ts';
+import { assertRowsComplete, buildArchiveReading, createArchiveFolds, createEntryRowReader } from './archive.ts';
 import { readHead, type TocEntry } from './archive-toc.ts';
-import { getBytesRead, hasMore, type Input, type Parser, createParsingReader, readByte, refill } from './parser.ts';
+import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, readByte, refill } from './parser.ts';
 import type { DumpReader, DumpReading } from './reader.ts';
 
 /**
@@ -66,7 +66,12 @@ function* readMemberHeader(input: Input): Parser<Member | undefined> {
 }
 
 /** Consumes `count` bytes, and passes them to the optional callback. A chunk is valid only during the call. */
-function* consumeBytes(input: Input, count: number, within: string, onChunk?: (chunk: Buffer) => unknown): Parser<void> {
+function* consumeBytes(
+  input: Input,
+  count: number,
+  within: string,
+  onChunk?: (chunk: Buffer) => unknown,
+): Parser<void> {
   for (let remaining = count; remaining > 0; ) {
     if (input.at === input.bytes.length) yield* refill(input, within);
     const chunk = input.bytes.subarray(input.at, input.at + remaining);

@@ -1,10 +1,17 @@
 import { text } from 'node:stream/consumers';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
+import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { ToolOlderThanServer } from '../errors.ts';
 import { createToolError } from '../failures.ts';
-import { queryValue, openSession } from '../sessions/session.ts';
-import { formatInstallRemedy, parseMajorVersion, NoPostgresTools, type ToolFolder, listToolFolders, extractVersion } from '../tool-folder.ts';
+import { openSession, queryValue } from '../sessions/session.ts';
+import {
+  extractVersion,
+  formatInstallRemedy,
+  listToolFolders,
+  NoPostgresTools,
+  parseMajorVersion,
+  type ToolFolder,
+} from '../tool-folder.ts';
 import { startVersionCommand, type Tool, type ToolOptions } from '../tools.ts';
 
 /** The program that dumps a server. */
@@ -28,7 +35,8 @@ export async function findDumpTool(
   const server = parseMajorVersion(serverVersion);
   if (connection.via.length > 0) {
     const version = await queryVersionViaCommand('pg_dump', connection, options);
-    if (parseMajorVersion(version) < server) throw createToolTooOldError(version, serverVersion, `\`${connection.via.join(' ')}\``);
+    if (parseMajorVersion(version) < server)
+      throw createToolTooOldError(version, serverVersion, `\`${connection.via.join(' ')}\``);
     return { version, connection };
   }
   const found = await listToolFolders(['pg_dump'], connection.tools, options.environment);
@@ -81,7 +89,11 @@ const createToolTooOldError = (tool: string, server: string, where: string) =>
   );
 
 /** Runs `tool --version` through the connection's `via` command. */
-export async function queryVersionViaCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
+export async function queryVersionViaCommand(
+  tool: Tool,
+  connection: Connection,
+  options: ToolOptions,
+): Promise<string> {
   const program = await startVersionCommand(tool, connection, options);
   program.stdin.end();
   const stdout = await text(program.stdout);

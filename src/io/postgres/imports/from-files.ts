@@ -9,7 +9,14 @@ import { findDataFile } from '../dumps/folder-dump.ts';
 import { parseBytes } from '../dumps/parser.ts';
 import { TOC_FILE } from '../dumps/tar-dump.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { encodeBlockStart, CUSTOM_FORMAT, encodeChunks, encodeEnd, encodeInteger, encodePosition } from './custom-format.ts';
+import {
+  CUSTOM_FORMAT,
+  encodeBlockStart,
+  encodeChunks,
+  encodeEnd,
+  encodeInteger,
+  encodePosition,
+} from './custom-format.ts';
 
 /** Converts a dump in the directory format into the custom one. Both have the same table of contents and the same rows. */
 export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array, void> {
@@ -19,7 +26,8 @@ export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array,
   const head = parseBytes((input) => readHead(input, 'files'), contents);
   yield convertHead(head, contents);
   for (const entry of head.entries.filter(({ hasData }) => hasData)) {
-    const open = (file: string | null) => readDecompressedFile(join(folder, findDataFile({ tag: entry.tag, file }, names)));
+    const open = (file: string | null) =>
+      readDecompressedFile(join(folder, findDataFile({ tag: entry.tag, file }, names)));
     yield encodeBlockStart(entry.id, entry.kind);
     if (entry.kind !== 'BLOBS') {
       yield* encodeChunks(open(entry.file));

@@ -1,13 +1,13 @@
 import {
-  encodeBlockStart,
   CUSTOM_FORMAT,
+  encodeBlockStart,
   encodeChunk,
   encodeEnd,
   encodeInteger,
   encodePosition,
   encodeText,
 } from './custom-format.ts';
-import { ENTRY_HEADER, inferDependencies, hasData, type PlainContents, type PlainEntry } from './plain-contents.ts';
+import { ENTRY_HEADER, hasData, inferDependencies, type PlainContents, type PlainEntry } from './plain-contents.ts';
 import type { SqlPart } from './scan-sql.ts';
 
 /** Archive version 1.14, which `pg_restore` reads from version 12 on, with integers of 4 bytes and positions of 8. */

@@ -6,7 +6,7 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import { createThoroughArchiveReader } from '../dumps/archive.ts';
 import { CUSTOM_DUMP, type DumpOptions } from '../dumps/dump.ts';
 import { type DumpFileOptions, type DumpFormat, detectDumpFormat, readDumpBytes } from '../dumps/dump-file.ts';
-import { type DumpReading, createDumpReader, createDumpTee, runDumpReader } from '../dumps/reader.ts';
+import { createDumpReader, createDumpTee, type DumpReading, runDumpReader } from '../dumps/reader.ts';
 import { DumpDamaged } from '../errors.ts';
 import { convertFolder, convertTar } from './from-files.ts';
 import { convertPlain } from './from-plain.ts';
@@ -53,7 +53,10 @@ function parseStartTime(text: string | undefined): string | undefined {
 const CHUNK_BYTES = 256 * 1024;
 
 /** A dump with INSERTs gives one chunk per row, which would make compression and encryption slow. */
-async function* mergeSmallChunks(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+async function* mergeSmallChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void> {
   const waiting: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of chunks) {

@@ -1,6 +1,6 @@
 import { decodeByteString } from '../dumps/copy-text.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { DUMP_AGAIN_REMEDY, isCopyStatement, createUnexpectedSqlError, type SqlPart } from './scan-sql.ts';
+import { createUnexpectedSqlError, DUMP_AGAIN_REMEDY, isCopyStatement, type SqlPart } from './scan-sql.ts';
 
 /** An entry of a table of contents, as a plain dump shows it. Texts have one character for each byte. */
 export interface PlainEntry {

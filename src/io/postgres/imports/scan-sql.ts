@@ -1,5 +1,5 @@
-import { createCopyRowSkipper, type RowReader, decodeByteString } from '../dumps/copy-text.ts';
-import { scanStatementEnd, type OpenQuote } from '../dumps/sql-statement.ts';
+import { createCopyRowSkipper, decodeByteString, type RowReader } from '../dumps/copy-text.ts';
+import { type OpenQuote, scanStatementEnd } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
 /** A part of a plain dump. Texts are byte strings. `rows` follow their COPY, and are valid until the next part. */

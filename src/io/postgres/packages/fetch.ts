@@ -65,10 +65,15 @@ export async function fetchPostgres(
     for (const each of packages) {
       const tar = await extractPackageTar(await downloadVerifiedPackage(each, options));
       // The C headers in `include` are not needed.
-      await runToCompletion(['tar', '-x', '--no-same-owner', '--exclude=include', '-C', unpacked, '-f', '-'], options, tar);
+      await runToCompletion(
+        ['tar', '-x', '--no-same-owner', '--exclude=include', '-C', unpacked, '-f', '-'],
+        options,
+        tar,
+      );
     }
     await replaceBuildPrefix(unpacked, folder);
-    for (const program of REQUIRED_PROGRAMS) await runToCompletion([join(unpacked, 'bin', program), '--version'], options);
+    for (const program of REQUIRED_PROGRAMS)
+      await runToCompletion([join(unpacked, 'bin', program), '--version'], options);
     // If another process has installed the same version meanwhile, its folder is identical.
     await rename(unpacked, folder).catch(async (error: unknown) => {
       if (!(await pathExists(folder))) throw error;
@@ -126,7 +131,11 @@ async function replaceBuildPrefix(unpacked: string, folder: string): Promise<voi
 }
 
 /** Rejects with `PostgresNotFetched` if the program fails. */
-async function runToCompletion(argv: readonly string[], { environment, signal }: FetchOptions, input?: Buffer): Promise<void> {
+async function runToCompletion(
+  argv: readonly string[],
+  { environment, signal }: FetchOptions,
+  input?: Buffer,
+): Promise<void> {
   signal.throwIfAborted();
   const program = startProgram({ argv, environment });
   const stopOnAbort = () => void program.stop();
@@ -136,6 +145,5 @@ async function runToCompletion(argv: readonly string[], { environment, signal }:
   const { status, stderr: said } = await program.ended;
   signal.removeEventListener('abort', stopOnAbort);
   signal.throwIfAborted();
-  if (status !== 0)
-    throw new PostgresNotFetched(`${argv.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
+  if (status !== 0) throw new PostgresNotFetched(`${argv.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
 }

@@ -1,5 +1,5 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { parseConnection, type PostgresSource } from '../connection.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 

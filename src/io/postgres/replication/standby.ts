@@ -1,9 +1,9 @@
 import type { QueryFacts } from '../../../core/ports.ts';
 import type { StandbyState } from '../../../core/replication/failover.ts';
-import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
+import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable } from '../errors.ts';
-import { createFactsQuerier, beginSnapshot } from '../sessions/query-facts.ts';
-import { quoteLiteral, queryValue, openSession, type Session } from '../sessions/session.ts';
+import { beginSnapshot, createFactsQuerier } from '../sessions/query-facts.ts';
+import { openSession, queryValue, quoteLiteral, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 import { SERVER_ID_SQL } from './primary.ts';
 

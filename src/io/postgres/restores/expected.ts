@@ -1,21 +1,21 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  existsInNewDatabase,
   buildOwnerStatements,
+  describeDatabaseProperty,
+  existsInNewDatabase,
+  formatEntryTitle,
   parseGrantee,
   parseRequiredRoles,
   parseSettingName,
-  splitStatements,
-  formatEntryTitle,
-  describeDatabaseProperty,
   redactEntrySql,
+  splitStatements,
 } from '../dumps/entry-sql.ts';
 import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../servers/database-options.ts';
 import type { ServerFacts } from '../servers/facts.ts';
 import { formatObjectCount } from './fill.ts';
 import { findMissingRoleMembership } from './preflight.ts';
-import { chooseObjectOwner, buildRecreateSql, describeMissingRole, appendGrants } from './recreate.ts';
+import { appendGrants, buildRecreateSql, chooseObjectOwner, describeMissingRole } from './recreate.ts';
 
 /** `leftOut`: what a restore will skip on a server. `missing`: what makes the restore impossible there. */
 export interface PredictedOmissions {
@@ -24,8 +24,15 @@ export interface PredictedOmissions {
 }
 
 const SUPERUSER_ONLY_KINDS = [
-  ...['EVENT TRIGGER', 'PROCEDURAL LANGUAGE', 'ACCESS METHOD', 'FOREIGN DATA WRAPPER', 'OPERATOR CLASS'],
-  ...['OPERATOR FAMILY', 'TEXT SEARCH PARSER', 'TEXT SEARCH TEMPLATE', 'PUBLICATION TABLES IN SCHEMA'],
+  'EVENT TRIGGER',
+  'PROCEDURAL LANGUAGE',
+  'ACCESS METHOD',
+  'FOREIGN DATA WRAPPER',
+  'OPERATOR CLASS',
+  'OPERATOR FAMILY',
+  'TEXT SEARCH PARSER',
+  'TEXT SEARCH TEMPLATE',
+  'PUBLICATION TABLES IN SCHEMA',
 ];
 
 /** Whether only a superuser may create an entry (PostgreSQL, CREATE commands). Extensions have their own flag. */
@@ -67,7 +74,11 @@ export interface ReplacedDatabase {
 }
 
 /** Finds out from a dump's table of contents and the server's facts what a restore will leave out. */
-export function predictOmissions(entries: readonly TocEntry[], replaced: ReplacedDatabase, facts: ServerFacts): PredictedOmissions {
+export function predictOmissions(
+  entries: readonly TocEntry[],
+  replaced: ReplacedDatabase,
+  facts: ServerFacts,
+): PredictedOmissions {
   const leftOut: LeftOut[] = [];
   const missing: LeftOut[] = [];
   const omitted = new Map<number, string>();
@@ -77,7 +88,11 @@ export function predictOmissions(entries: readonly TocEntry[], replaced: Replace
     const needed = entry.needs.find((id) => omitted.has(id));
     const why = needed === undefined ? findOmissionReason(entry, facts) : `it needs ${omitted.get(needed)}`;
     if (why === undefined) continue;
-    const omission = { what: formatEntryTitle(entry), why, make: buildRecreateSql(entry, entries, chooseObjectOwner(entry.owner, ownerContext)) };
+    const omission = {
+      what: formatEntryTitle(entry),
+      why,
+      make: buildRecreateSql(entry, entries, chooseObjectOwner(entry.owner, ownerContext)),
+    };
     omitted.set(entry.id, omission.what);
     if (entry.section === 'rows') missing.push({ ...omission, make: findRootCauseSql(entry, entries, omitted) });
     else if (entry.section !== 'none') leftOut.push(omission);
@@ -104,7 +119,9 @@ function findRootCauseSql(entry: TocEntry, entries: readonly TocEntry[], omitted
 const DATABASE_OWNER = 'pg_database_owner';
 
 const listOwners = (entries: readonly TocEntry[]): Set<string> => {
-  const owned = entries.filter((entry) => entry.owner !== '' && entry.kind !== 'DEFAULT ACL' && !existsInNewDatabase(entry));
+  const owned = entries.filter(
+    (entry) => entry.owner !== '' && entry.kind !== 'DEFAULT ACL' && !existsInNewDatabase(entry),
+  );
   return new Set(owned.map(({ owner }) => owner).filter((owner) => owner !== DATABASE_OWNER));
 };
 
@@ -129,7 +146,8 @@ function findLostOwners(entries: readonly TocEntry[], { database }: ReplacedData
 function findLostSettings({ database, name, owner }: ReplacedDatabase, facts: ServerFacts): LeftOut[] {
   if (facts.superuser || database === undefined) return [];
   const isAllowed = (statement: string): boolean => {
-    const [setting, role] = [parseSettingName(statement), parseGrantee(statement)];
+    const setting = parseSettingName(statement);
+    const role = parseGrantee(statement);
     if (setting === undefined || (role !== undefined && !facts.roles.has(role))) return true;
     const ofOthers = role !== undefined && role !== (owner ?? facts.user) && !facts.mayCreateRoles;
     return !ofOthers && facts.settings.has(setting.toLowerCase());
@@ -148,7 +166,11 @@ function findLostSettings({ database, name, owner }: ReplacedDatabase, facts: Se
  * superuser: without its role, the node could not read its tables. If an ordinary user restores, that user becomes the
  * owner.
  */
-function findMissingRoles(entries: readonly TocEntry[], { database, owner }: ReplacedDatabase, { roles, superuser }: ServerFacts) {
+function findMissingRoles(
+  entries: readonly TocEntry[],
+  { database, owner }: ReplacedDatabase,
+  { roles, superuser }: ServerFacts,
+) {
   const owning = listOwners(entries);
   const grants = entries.filter(({ kind }) => kind.endsWith('ACL')).flatMap(({ sql }) => splitStatements(sql));
   const policies = entries.filter(({ kind }) => kind === 'POLICY').map(({ sql }) => sql.trim());

@@ -2,22 +2,28 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { SelectedEntry } from '../dumps/archive-part.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  existsInNewDatabase,
   buildOwnerStatements,
+  describeDatabaseProperty,
+  existsInNewDatabase,
+  formatEntryTitle,
   parseGrantee,
   parseRequiredRoles,
-  splitStatements,
-  formatEntryTitle,
-  describeDatabaseProperty,
   redactEntrySql,
+  splitStatements,
 } from '../dumps/entry-sql.ts';
 import { ObjectRefused } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../servers/database-options.ts';
-import { type ServerFacts, describeUnusableTablespace } from '../servers/facts.ts';
-import type { StatementRunner, Refusal } from '../sessions/statement-runner.ts';
+import { describeUnusableTablespace, type ServerFacts } from '../servers/facts.ts';
 import { quoteLiteral } from '../sessions/session.ts';
-import { expandGrantStatements, chooseObjectOwner, buildRecreateSql, describeMissingRole, appendGrants } from './recreate.ts';
+import type { Refusal, StatementRunner } from '../sessions/statement-runner.ts';
+import {
+  appendGrants,
+  buildRecreateSql,
+  chooseObjectOwner,
+  describeMissingRole,
+  expandGrantStatements,
+} from './recreate.ts';
 
 /** Who creates the objects in a database, and who will own them. */
 interface FillContext {
@@ -35,8 +41,17 @@ interface FillContext {
 
 /** Created last, one by one: no rows need these objects, so each can be refused without affecting others. */
 const DEFERRED_KINDS = [
-  ...['ACL', 'DEFAULT ACL', 'COMMENT', 'SECURITY LABEL', 'POLICY', 'MATERIALIZED VIEW DATA'],
-  ...['PUBLICATION', 'PUBLICATION TABLE', 'PUBLICATION TABLES IN SCHEMA', 'SUBSCRIPTION', 'SUBSCRIPTION TABLE'],
+  'ACL',
+  'DEFAULT ACL',
+  'COMMENT',
+  'SECURITY LABEL',
+  'POLICY',
+  'MATERIALIZED VIEW DATA',
+  'PUBLICATION',
+  'PUBLICATION TABLE',
+  'PUBLICATION TABLES IN SCHEMA',
+  'SUBSCRIPTION',
+  'SUBSCRIPTION TABLE',
   'EVENT TRIGGER',
 ];
 const SETTINGS = ['ENCODING', 'STDSTRINGS', 'SEARCHPATH'];
@@ -135,7 +150,8 @@ export class DatabaseFiller {
     // The new owner of an object needs permission to create objects in its schema.
     for (const entry of ofSchemas) await this.applyGrants(entry);
     for (const entry of this.entries) {
-      const made = getRestorePhase(entry) === 'rows' || (getRestorePhase(entry) === 'first' && !this.context.facts.superuser);
+      const made =
+        getRestorePhase(entry) === 'rows' || (getRestorePhase(entry) === 'first' && !this.context.facts.superuser);
       if (made && !this.omitted.has(entry.id)) await this.assignOwner(entry);
     }
     // Event triggers come last, because they would fire for later objects.
@@ -172,7 +188,8 @@ export class DatabaseFiller {
         continue;
       }
       const refusal = await this.attempts.run(replaceDatabaseName(statement, dumped, database));
-      if (refusal !== undefined) this.leftOut.push({ what: describeDatabaseProperty(statement), why: refusal.why, make });
+      if (refusal !== undefined)
+        this.leftOut.push({ what: describeDatabaseProperty(statement), why: refusal.why, make });
     }
   }
 
@@ -193,7 +210,8 @@ export class DatabaseFiller {
   private async createDeferredObject(entry: TocEntry): Promise<void> {
     const path = FUNCTION_CALLING_KINDS.includes(entry.kind) ? this.buildSearchPathSql() : undefined;
     const sql = path === undefined ? entry.sql : `${this.buildStorageSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
-    const refusal = this.findOmittedDependency(entry) ?? (existsInNewDatabase(entry) ? undefined : await this.attempts.run(sql));
+    const refusal =
+      this.findOmittedDependency(entry) ?? (existsInNewDatabase(entry) ? undefined : await this.attempts.run(sql));
     if (refusal === undefined) await this.assignOwner(entry);
     else this.omitEntry(entry, refusal, true);
   }
@@ -208,7 +226,8 @@ export class DatabaseFiller {
         continue;
       }
       const refusal = await this.attempts.run(statement);
-      if (refusal !== undefined) this.leftOut.push({ what: formatEntryTitle(entry), why: refusal.why, make: statement });
+      if (refusal !== undefined)
+        this.leftOut.push({ what: formatEntryTitle(entry), why: refusal.why, make: statement });
     }
   }
 
@@ -269,7 +288,11 @@ export class DatabaseFiller {
     this.omitted.set(entry.id, title);
     if (DEPENDENT_KINDS.includes(entry.kind) && code === MISSING_DEPENDENCY) return;
     const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNKNOWN_NAME.test(code) ? `${SET_PATH}\n` : '';
-    this.leftOut.push({ what: title, why, make: hint + buildRecreateSql(entry, this.entries, chooseObjectOwner(entry.owner, this.context)) });
+    this.leftOut.push({
+      what: title,
+      why,
+      make: hint + buildRecreateSql(entry, this.entries, chooseObjectOwner(entry.owner, this.context)),
+    });
   }
 
   private buildStorageSql(entry: TocEntry): string {
@@ -323,7 +346,8 @@ const MISSING_DEPENDENCY = 'needs';
  */
 const SKIPPABLE_CODES = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
 
-export const formatObjectCount = ({ length }: readonly string[]): string => (length === 1 ? 'one object' : `${length} objects`);
+export const formatObjectCount = ({ length }: readonly string[]): string =>
+  length === 1 ? 'one object' : `${length} objects`;
 
 function appendToKey(to: Map<string, string[]>, key: string, value: string): void {
   to.set(key, [...(to.get(key) ?? []), value]);

@@ -1,8 +1,8 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { parseCreatedRole, formatPasswordHint, parseAffectedRoles } from '../dumps/entry-sql.ts';
+import { formatPasswordHint, parseAffectedRoles, parseCreatedRole } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { parseDatabaseOptions, filterSupportedOptions } from '../servers/database-options.ts';
+import { filterSupportedOptions, parseDatabaseOptions } from '../servers/database-options.ts';
 import type { Ownership } from '../servers/database-properties.ts';
 import { buildMembershipGrant, type ServerFacts } from '../servers/facts.ts';
 
@@ -32,9 +32,13 @@ export function listPreflightItems(
   });
   const why = `only a superuser may make it${facts === undefined ? '' : `, and ${facts.user} is not one`}`;
   const superuser = facts?.superuser === true ? [] : lines('superuser');
-  const form = facts === undefined ? [] : filterSupportedOptions(parseDatabaseOptions(notes['database'] ?? ''), facts, database).leftOut;
+  const form =
+    facts === undefined
+      ? []
+      : filterSupportedOptions(parseDatabaseOptions(notes['database'] ?? ''), facts, database).leftOut;
   const owner = /^CREATE DATABASE (?:"(?:[^"]|"")+"|\S+) OWNER ("(?:[^"]|"")+"|\S+)/.exec(notes['database'] ?? '')?.[1];
-  const membership = facts === undefined || owner === undefined ? [] : findMissingRoleMembership(unquoteIdentifier(owner), facts);
+  const membership =
+    facts === undefined || owner === undefined ? [] : findMissingRoleMembership(unquoteIdentifier(owner), facts);
   const before = [...(facts === undefined ? [] : findMissingPermissions(facts)), ...roles, ...membership, ...form];
   return [
     ...before.map((each) => ({ ...each, when: 'before' as const })),
@@ -55,7 +59,8 @@ export const listUndumpedObjects = ({ undumped: lines = '' }: Readonly<Record<st
     }));
 
 /** Extracts a title such as `EVENT TRIGGER noted` from a CREATE statement. */
-const parseObjectTitle = (make: string): string => /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(make)?.[1] ?? make;
+const parseObjectTitle = (make: string): string =>
+  /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(make)?.[1] ?? make;
 
 /** Reports that the user may not act as `owner`, and so cannot restore its ownership. Empty if the user may. */
 export function findMissingRoleMembership(owner: string, { user, superuser, roles, version }: ServerFacts): LeftOut[] {

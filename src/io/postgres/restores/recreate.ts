@@ -2,11 +2,11 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildCreateRoleSql,
-  parseLargeObjectIds,
   buildOwnerStatements,
   formatPasswordHint,
-  splitStatements,
+  parseLargeObjectIds,
   redactEntrySql,
+  splitStatements,
 } from '../dumps/entry-sql.ts';
 import type { DumpedDatabase } from '../servers/database-options.ts';
 import type { ServerFacts } from '../servers/facts.ts';
@@ -45,7 +45,9 @@ export const appendGrants = (owners: readonly string[], entry: TocEntry, entries
   );
 
 const listEntryGrants = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
-  entries.filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id)).flatMap((acl) => expandGrantStatements(acl, entries));
+  entries
+    .filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id))
+    .flatMap((acl) => expandGrantStatements(acl, entries));
 
 /**
  * Returns the statements of an ACL entry. From version 17 on, an entry for many large objects has them only for the

@@ -54,7 +54,8 @@ export async function listDatabaseClients(
     const from = address ?? 'a local socket';
     return {
       text: `${program} (user ${user}, from ${from}, since ${since}${describeActivity(mayWrite, writing === 't')})`,
-      ...{ mayWrite, ours },
+      mayWrite,
+      ours,
     };
   });
   // Writers come first, so that the limit never cuts one off in favour of a reader.
@@ -90,7 +91,10 @@ export async function countChangedRows(connect: () => Promise<Session>): Promise
   return rows === undefined ? undefined : Number(rows[0]?.[0]);
 }
 
-async function tryWithSession<T>(connect: () => Promise<Session>, query: (session: Session) => Promise<T>): Promise<T | undefined> {
+async function tryWithSession<T>(
+  connect: () => Promise<Session>,
+  query: (session: Session) => Promise<T>,
+): Promise<T | undefined> {
   try {
     const session = await connect();
     try {

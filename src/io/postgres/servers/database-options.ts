@@ -4,7 +4,7 @@ import { splitStatements } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { quoteLiteral, type Session } from '../sessions/session.ts';
-import { type ServerFacts, describeUnusableTablespace } from './facts.ts';
+import { describeUnusableTablespace, type ServerFacts } from './facts.ts';
 
 /** Options of CREATE DATABASE. Values are SQL: `ENCODING` is `'UTF8'`. */
 export type CreateDatabaseOptions = ReadonlyMap<string, string>;
@@ -51,7 +51,10 @@ export const replaceDatabaseName = (statement: string, { name }: DumpedDatabase,
   statement.replace(`DATABASE ${name} `, () => `DATABASE ${quoteIdentifier(to)} `);
 
 /** The options that a database was created with. Undefined if there is no such database. */
-export async function queryDatabaseOptions(session: Session, database: string): Promise<CreateDatabaseOptions | undefined> {
+export async function queryDatabaseOptions(
+  session: Session,
+  database: string,
+): Promise<CreateDatabaseOptions | undefined> {
   // Uses JSON, because the columns depend on the version: `datlocale` was `daticulocale` before 17.
   const [row] = await session.queryRows(
     `SELECT pg_encoding_to_char(encoding), datcollate, datctype, to_jsonb(d)->>'datlocprovider',

@@ -54,7 +54,9 @@ export async function queryDatabaseSettings(session: Session, database: string):
  */
 export function buildSettingCommands(database: string, { role, name, value }: DatabaseSetting): string[] {
   const whose =
-    role === null ? `DATABASE ${quoteIdentifier(database)}` : `ROLE ${quoteIdentifier(role)} IN DATABASE ${quoteIdentifier(database)}`;
+    role === null
+      ? `DATABASE ${quoteIdentifier(database)}`
+      : `ROLE ${quoteIdentifier(role)} IN DATABASE ${quoteIdentifier(database)}`;
   const parameter = name.split('.').map(quoteIdentifier).join('.');
   return [
     'BEGIN',
@@ -86,7 +88,9 @@ export async function buildAccessCommands(session: Session, from: string, to: st
   const [limit, untouched, owner, locked] = about ?? [];
   const limited = limit === '0' ? [] : [`ALTER DATABASE ${database} CONNECTION LIMIT ${limit ?? '-1'}`];
   if (untouched !== 'f' || locked === 't') return limited;
-  const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map((who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`);
+  const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map(
+    (who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`,
+  );
   return ['BEGIN', ...limited, ...revoked, ...(await buildGrantCommands(session, from, database)), 'COMMIT'];
 }
 

@@ -2,25 +2,31 @@ import { defineError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { ListedDatabase } from '../../../core/restore/state.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
+import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../errors.ts';
 import { classifyFailure } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
+import { openSession, queryValue, quoteLiteral, type Session } from '../sessions/session.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
-import { quoteLiteral, queryValue, openSession, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
-import { listDatabaseClients, type DatabaseClient, countChangedRows } from './clients.ts';
-import { type CreateDatabaseOptions, type DumpedDatabase, queryDatabaseOptions, filterSupportedOptions, formatDatabaseOptions } from './database-options.ts';
+import { countChangedRows, type DatabaseClient, listDatabaseClients } from './clients.ts';
+import {
+  type CreateDatabaseOptions,
+  type DumpedDatabase,
+  filterSupportedOptions,
+  formatDatabaseOptions,
+  queryDatabaseOptions,
+} from './database-options.ts';
 import {
   buildAccessCommands,
+  buildSettingCommands,
   type DatabaseSetting,
   isFenceSetting,
   type Ownership,
-  queryOwnership,
-  buildSettingCommands,
   queryDatabaseSettings,
+  queryOwnership,
 } from './database-properties.ts';
-import { queryDatabaseOwner, type ServerFacts, queryServerFacts } from './facts.ts';
+import { queryDatabaseOwner, queryServerFacts, type ServerFacts } from './facts.ts';
 import { queryFreeSpace } from './free-space.ts';
 
 /** Somebody is connected to a database that must be replaced. */
@@ -183,7 +189,8 @@ async function createDatabase(
   try {
     const refusal = await tryCreate(form);
     if (refusal === undefined) return [...leftOut];
-    if (!NO_SUCH_LOCALE.test(refusal.code)) throw classifyFailure(refusal.why, { ...connection, database: name }, refusal);
+    if (!NO_SUCH_LOCALE.test(refusal.code))
+      throw classifyFailure(refusal.why, { ...connection, database: name }, refusal);
     const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
     const again = await tryCreate(plain);
     if (again !== undefined) throw classifyFailure(again.why, { ...connection, database: name }, again);
@@ -205,7 +212,11 @@ const NO_SUCH_LOCALE = /^(?:42809|22023)$/;
  * The owner of a restored database: the dumped one's, unless that role is missing, or is a superuser and the existing
  * database has another owner.
  */
-function chooseDatabaseOwner(dumped: string | undefined, now: string | undefined, { roles, user }: ServerFacts): string {
+function chooseDatabaseOwner(
+  dumped: string | undefined,
+  now: string | undefined,
+  { roles, user }: ServerFacts,
+): string {
   const role = dumped === undefined ? undefined : roles.get(dumped);
   if (dumped !== undefined && role?.within === true && (now === undefined || !role.superuser)) return dumped;
   return now ?? user;
@@ -226,7 +237,9 @@ async function dropDatabase(session: Session, name: string, there: Connection, o
     await inside?.run(`DROP SUBSCRIPTION ${one}`);
   }
   await inside?.close();
-  const [template] = await session.queryRows(`SELECT 1 FROM pg_database WHERE datistemplate AND datname = ${quoteLiteral(name)}`);
+  const [template] = await session.queryRows(
+    `SELECT 1 FROM pg_database WHERE datistemplate AND datname = ${quoteLiteral(name)}`,
+  );
   if (template !== undefined) await session.run(`ALTER DATABASE ${quoteIdentifier(name)} IS_TEMPLATE false`);
   await session.run(`DROP DATABASE ${quoteIdentifier(name)}`);
 }
@@ -239,14 +252,24 @@ async function listForeignSubscriptions(session: Session, name: string) {
   return rows.map(([subscription, owner]) => ({ subscription: subscription ?? '', owner: owner ?? '' }));
 }
 
-async function copyDatabaseProperties(session: Session, from: string, to: string, open: () => Promise<Session>): Promise<void> {
+async function copyDatabaseProperties(
+  session: Session,
+  from: string,
+  to: string,
+  open: () => Promise<Session>,
+): Promise<void> {
   if ((await queryOwnership(session, from)) === undefined) return;
   for (const command of await buildAccessCommands(session, from, to)) await session.run(command);
-  for (const setting of await queryDatabaseSettings(session, from)) if (!isFenceSetting(setting)) await tryApplySetting(to, setting, open);
+  for (const setting of await queryDatabaseSettings(session, from))
+    if (!isFenceSetting(setting)) await tryApplySetting(to, setting, open);
 }
 
 /** Uses a separate connection, because a refusal makes it unusable. `listLostSettings` reports what was refused. */
-async function tryApplySetting(database: string, setting: DatabaseSetting, open: () => Promise<Session>): Promise<void> {
+async function tryApplySetting(
+  database: string,
+  setting: DatabaseSetting,
+  open: () => Promise<Session>,
+): Promise<void> {
   const session = await open();
   try {
     for (const command of buildSettingCommands(database, setting)) await session.run(command);

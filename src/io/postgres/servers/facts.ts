@@ -72,9 +72,15 @@ export async function queryDatabaseOwner(session: Session, database: string): Pr
 }
 
 /** Why a user cannot use a tablespace, and SQL to change that. */
-export function describeUnusableTablespace({ tablespaces, user }: Pick<ServerFacts, 'tablespaces' | 'user'>, name: string) {
+export function describeUnusableTablespace(
+  { tablespaces, user }: Pick<ServerFacts, 'tablespaces' | 'user'>,
+  name: string,
+) {
   const grant = `GRANT CREATE ON TABLESPACE ${quoteIdentifier(name)} TO ${quoteIdentifier(user)};`;
   return tablespaces.has(name)
     ? { why: `${user} may not use it`, make: grant }
-    : { why: 'this server does not have it', make: `CREATE TABLESPACE ${quoteIdentifier(name)} LOCATION '…'; ${grant}` };
+    : {
+        why: 'this server does not have it',
+        make: `CREATE TABLESPACE ${quoteIdentifier(name)} LOCATION '…'; ${grant}`,
+      };
 }

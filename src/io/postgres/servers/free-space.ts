@@ -33,7 +33,10 @@ async function hasServer(folder: string, port: number): Promise<boolean> {
 }
 
 /** Reads the fourth column of POSIX's `df`. */
-async function readFreeSpaceViaDf(argv: readonly string[], environment: NodeJS.ProcessEnv): Promise<number | undefined> {
+async function readFreeSpaceViaDf(
+  argv: readonly string[],
+  environment: NodeJS.ProcessEnv,
+): Promise<number | undefined> {
   const df = startProgram({ argv, environment });
   df.stdin.end();
   const stdout = await text(df.stdout);

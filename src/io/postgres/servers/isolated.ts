@@ -1,13 +1,13 @@
 import type { PGlite } from '@electric-sql/pglite';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
-import { parseConnection, type PostgresSource } from '../connection.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
 import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, UnsupportedDump } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { queryDatabaseFacts, type OpenedDump, openDump, type RestoreOptions, restoreOpenedDump } from '../restore.ts';
-import { createFactsQuerier, beginSnapshot } from '../sessions/query-facts.ts';
-import { quoteLiteral, openSession, type Session } from '../sessions/session.ts';
+import { type OpenedDump, openDump, queryDatabaseFacts, type RestoreOptions, restoreOpenedDump } from '../restore.ts';
+import { beginSnapshot, createFactsQuerier } from '../sessions/query-facts.ts';
+import { openSession, quoteLiteral, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 import { withDatabaseServer } from './database-server.ts';
 import { startThrowawayPostgres, type ThrowawayOptions, type ThrowawayPostgres } from './server.ts';

@@ -5,7 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { defineError } from '../../../core/errors.ts';
-import { formatInstallRemedy, NoPostgresTools, type ToolFolder, requireToolFolder, listToolFolders } from '../tool-folder.ts';
+import {
+  formatInstallRemedy,
+  listToolFolders,
+  NoPostgresTools,
+  requireToolFolder,
+  type ToolFolder,
+} from '../tool-folder.ts';
 import { type Owner, type ServerProcess, startServer } from './process.ts';
 
 const execFileAsync = promisify(execFile);
@@ -140,6 +146,8 @@ async function initDataFolder(tools: string, dir: string, password: string, owne
   } catch (cause) {
     await rm(folder, { recursive: true, force: true });
     const stderr = cause instanceof Error && 'stderr' in cause ? String(cause.stderr).trim() : '';
-    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${stderr === '' ? String(cause) : stderr}`, { cause });
+    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${stderr === '' ? String(cause) : stderr}`, {
+      cause,
+    });
   }
 }

@@ -26,7 +26,11 @@ export function assertNotPoolerHost(connection: Connection): void {
  * Rejects with `PoolerInBetween` unless queries are answered by the backend whose process id the server sent at
  * startup (the last argument; null if it sent none). A pooler shares connections, so it sends a different id.
  */
-export async function assertNoPooler(session: Session, connection: Connection, startupPid: number | null): Promise<void> {
+export async function assertNoPooler(
+  session: Session,
+  connection: Connection,
+  startupPid: number | null,
+): Promise<void> {
   if (String(startupPid) !== (await queryBackendPid(session))) throw createPoolerError(connection);
 }
 
@@ -50,7 +54,11 @@ export async function assertNoSharedBackend(
 const queryBackendPid = async (session: Session): Promise<string | null | undefined> =>
   (await session.queryRows('SELECT pg_backend_pid()'))[0]?.[0];
 
-function createPoolerError({ host, port, database }: Connection, name?: string, direct = 'the address of the server itself') {
+function createPoolerError(
+  { host, port, database }: Connection,
+  name?: string,
+  direct = 'the address of the server itself',
+) {
   const who = name ?? 'a connection pooler, such as PgBouncer, Odyssey or pgcat,';
   return new PoolerInBetween(
     `database ${database}: ${who} answers at ${host === '' ? `port ${port}` : `${host}:${port}`}, not PostgreSQL itself. ` +

@@ -1,6 +1,6 @@
 import type { QueryFacts } from '../../../core/ports.ts';
 import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
-import { getQueriedColumns, sortAndLimitAnswers, buildRowsAnswer } from '../dumps/fold-facts.ts';
+import { buildRowsAnswer, getQueriedColumns, sortAndLimitAnswers } from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { applySettings, quoteLiteral, type Session } from './session.ts';
 
@@ -93,7 +93,9 @@ function buildFactSql({ columns, max }: FactQuery, table: FoundTable): string {
   if (max === undefined) return `SELECT ${columns.map(quoteIdentifier).join(', ')} FROM ${from} ${LIMIT}`;
   if (columns.length > 0 && hasIndex(table, columns, max)) return buildSkipScanSql(from, columns, max);
   const keys = columns.map(quoteIdentifier).join(', ');
-  const largest = isInteger(table, max) ? `max(${quoteIdentifier(max)})` : `max(${buildTextExpression(max)} COLLATE "C")`;
+  const largest = isInteger(table, max)
+    ? `max(${quoteIdentifier(max)})`
+    : `max(${buildTextExpression(max)} COLLATE "C")`;
   if (columns.length > 0) return `SELECT ${keys}, ${largest} FROM ${from} GROUP BY ${keys} ${LIMIT}`;
   return `SELECT * FROM (SELECT ${largest} FROM ${from}) largest WHERE EXISTS (SELECT FROM ${from})`;
 }
@@ -109,7 +111,8 @@ const buildTextExpression = (name: string): string =>
 function hasIndex(table: FoundTable, columns: readonly string[], max: string): boolean {
   const areNotNull = columns.every((name) => table.columns.some((column) => column.name === name && column.notNull));
   const wanted = JSON.stringify([...columns, max]);
-  const startsWithWanted = (index: readonly (string | null)[]) => JSON.stringify(index.slice(0, columns.length + 1)) === wanted;
+  const startsWithWanted = (index: readonly (string | null)[]) =>
+    JSON.stringify(index.slice(0, columns.length + 1)) === wanted;
   return areNotNull && isInteger(table, max) && (table.indexes ?? []).some(startsWithWanted);
 }
 

@@ -3,9 +3,9 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { ReplicaSource } from '../../../core/sets/waves.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
-import { createFactsQuerier, beginSnapshot } from './query-facts.ts';
 import { describeDatabase } from './describe.ts';
-import { queryValue, openSession, type Session } from './session.ts';
+import { beginSnapshot, createFactsQuerier } from './query-facts.ts';
+import { openSession, queryValue, type Session } from './session.ts';
 
 /** A snapshot of a database. It stays the same until it is closed. */
 export interface Snapshot {

@@ -62,7 +62,11 @@ export function createStatementRunner(
   };
 }
 
-async function openRestoreSession(connection: Connection, role: string | undefined, options: ToolOptions): Promise<Session> {
+async function openRestoreSession(
+  connection: Connection,
+  role: string | undefined,
+  options: ToolOptions,
+): Promise<Session> {
   const session = await openSession(connection, options);
   try {
     await applySettings(session, SETTINGS, 'end of session');

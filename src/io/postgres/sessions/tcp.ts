@@ -26,11 +26,14 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
   const session: Session = {
     run: async (command) => void (await withClassifiedErrors(() => client.query(command))),
     queryRows: async (query) => {
-      const { rows } = await withClassifiedErrors(() => client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }));
+      const { rows } = await withClassifiedErrors(() =>
+        client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }),
+      );
       return rows as SqlRow[];
     },
     // The timeout is for an unreachable server, which would never confirm the close.
-    close: () => Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
+    close: () =>
+      Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
   };
   try {
     // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.
@@ -90,7 +93,10 @@ async function connect(connection: Connection): Promise<pg.Client> {
   throw classifyFailure(why + detail, connection, { code: getErrorCode(failure), cause: failure });
 }
 
-function createClient({ host, port, user, database, password }: Connection, ssl: ConnectionOptions | undefined): pg.Client {
+function createClient(
+  { host, port, user, database, password }: Connection,
+  ssl: ConnectionOptions | undefined,
+): pg.Client {
   const client = new pg.Client({
     host,
     port,
@@ -119,7 +125,9 @@ const getErrorCode = (error: unknown): string =>
 /** If several addresses failed, the error has no message of its own, so join theirs. */
 function getErrorMessage(error: unknown): string {
   if (!isNativeError(error)) return String(error);
-  return error.message === '' && 'errors' in error ? [error.errors].flat().map(getErrorMessage).join('; ') : error.message;
+  return error.message === '' && 'errors' in error
+    ? [error.errors].flat().map(getErrorMessage).join('; ')
+    : error.message;
 }
 
 const toCaptureFailure = (cause: unknown, connection: Connection) =>

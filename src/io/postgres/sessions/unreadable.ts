@@ -1,4 +1,4 @@
-import { parseConnection, type PostgresSource } from '../connection.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { openSession } from './session.ts';
 

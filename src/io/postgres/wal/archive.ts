@@ -157,7 +157,10 @@ async function* readTimes(
 }
 
 /** Uses the times in the WAL, not the time of archiving, because a lagging archiver stores old segments late. */
-async function findRecoverableEnd({ from, stop }: BaseBackup, readBackwards: RepositorySpan['readBackwards']): Promise<number> {
+async function findRecoverableEnd(
+  { from, stop }: BaseBackup,
+  readBackwards: RepositorySpan['readBackwards'],
+): Promise<number> {
   for await (const { latest } of readBackwards(stop)) {
     if (latest !== undefined) return Math.max(from, Math.ceil(latest / 1000) * 1000);
   }

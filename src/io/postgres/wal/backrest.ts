@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
 import { decompressBzip2 } from '../../compression/bzip2.ts';
-import { detectCompression, decompressStream } from '../../compression/decompress.ts';
+import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { CompressionDamaged } from '../../file-errors.ts';
 import { startProgram } from '../program.ts';

@@ -1,5 +1,5 @@
 import type { ClockRange } from '../../../core/restore/points.ts';
-import { parseConnection, type PostgresSource } from '../connection.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 
 /** How far a server's clock is ahead of `now`. Rejects with a subclass of `CaptureFailed`. */

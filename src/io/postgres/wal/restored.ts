@@ -1,5 +1,5 @@
 import { RESTORED_TO } from '../../../core/restore/server-steps.ts';
-import { parseConnection, type PostgresSource } from '../connection.ts';
+import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 
 /** The state of a point-in-time recovery: since when the restored server has run, or why it is not restored yet. */

@@ -33,7 +33,11 @@ export function parseHistory(id: number, history: string): Timeline[] {
 }
 
 /** The files that a recovery along `timelines` reads, oldest first. Those of abandoned branches are left out. */
-export function findContiguousRuns(names: Iterable<string>, timelines: readonly Timeline[], segmentBytes: number): Run[] {
+export function findContiguousRuns(
+  names: Iterable<string>,
+  timelines: readonly Timeline[],
+  segmentBytes: number,
+): Run[] {
   const perFolder = HIGH / segmentBytes;
   const parseNumber = (name: string): number =>
     Number.parseInt(name.slice(8, 16), 16) * perFolder + Number.parseInt(name.slice(16), 16);

@@ -1,5 +1,5 @@
 import { BlockDamaged, RlpInvalid } from '../errors.ts';
-import { toHex, type Keccak, isSameHash } from './keccak.ts';
+import { isSameHash, type Keccak, toHex } from './keccak.ts';
 import { type BlockLayout, FIELD, getFieldStart } from './layout.ts';
 import { createListRootHasher } from './list-root.ts';
 import { isList, readItemOffsets } from './rlp.ts';
@@ -15,7 +15,9 @@ export interface BodyCount {
 export type CheckBody = (bytes: Uint8Array, layout: BlockLayout) => BodyCount;
 
 /** Indexes of the items in a block's RLP list. */
-const [TRANSACTIONS, OMMERS, WITHDRAWALS] = [1, 2, 3];
+const TRANSACTIONS = 1;
+const OMMERS = 2;
+const WITHDRAWALS = 3;
 
 export function createBodyChecker(keccak: Keccak): CheckBody {
   const computeRoot = createListRootHasher(keccak);
@@ -31,7 +33,8 @@ export function createBodyChecker(keccak: Keccak): CheckBody {
     };
     const transactions = checkRoot(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
     const ommers = items[OMMERS] ?? 0;
-    const ommersHash = getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
+    const ommersHash =
+      getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
     assertHeaderHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
     const known = checkWithdrawals(bytes, layout, checkRoot);
     return { transactions, unchecked: layout.itemCount - known };
@@ -52,7 +55,13 @@ function checkWithdrawals(
   return WITHDRAWALS + 1;
 }
 
-function assertHeaderHash(bytes: Uint8Array, layout: BlockLayout, field: number, computed: Uint8Array, what: string): void {
+function assertHeaderHash(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  field: number,
+  computed: Uint8Array,
+  what: string,
+): void {
   const at = getFieldStart(bytes, layout, field);
   if (isSameHash(bytes, at, computed)) return;
   const declared = toHex(bytes.subarray(at, at + 32));

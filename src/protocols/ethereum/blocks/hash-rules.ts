@@ -1,7 +1,7 @@
 import { RlpInvalid } from '../errors.ts';
 import { isSameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, getFieldStart, getFieldEnd } from './layout.ts';
-import { isList, findItemEnd, getPayloadStart } from './rlp.ts';
+import { type BlockLayout, FIELD, getFieldEnd, getFieldStart } from './layout.ts';
+import { findItemEnd, getPayloadStart, isList } from './rlp.ts';
 
 /**
  * The rules for a block's hash. `keccak`: the hash of the unchanged header (proof of work, proof of stake, Clique,
@@ -59,7 +59,10 @@ export const VANITY_BYTES = 32;
 export function parseExtraData(bytes: Uint8Array, layout: BlockLayout): ExtraDataLayout | undefined {
   const start = getFieldStart(bytes, layout, FIELD.extraData);
   const end = getFieldEnd(layout, FIELD.extraData);
-  return parseExactList(bytes, start + VANITY_BYTES, end, LEGACY_IBFT_SHAPE) ?? parseExactList(bytes, start, end, FIVE_ITEM_SHAPE);
+  return (
+    parseExactList(bytes, start + VANITY_BYTES, end, LEGACY_IBFT_SHAPE) ??
+    parseExactList(bytes, start, end, FIVE_ITEM_SHAPE)
+  );
 }
 
 const LEGACY_IBFT_SHAPE = [true, false, true] as const;
@@ -91,7 +94,11 @@ function parseExactList(
 }
 
 /** The parts of extra data that a rule hashes. Undefined if the data does not have the rule's form. */
-export function selectHashedExtraData(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): ExtraDataParts | undefined {
+export function selectHashedExtraData(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  rule: HashRule,
+): ExtraDataParts | undefined {
   const items = parseExtraData(bytes, layout)?.items;
   const start = getFieldStart(bytes, layout, FIELD.extraData);
   if (items === undefined || (items.length === 4) !== (rule === 'ibft')) return undefined;

@@ -1,8 +1,8 @@
 import { BlockDamaged } from '../errors.ts';
-import { type ExtraDataParts, selectHashedExtraData, type HashRule } from './hash-rules.ts';
+import { type ExtraDataParts, type HashRule, selectHashedExtraData } from './hash-rules.ts';
 import type { Keccak } from './keccak.ts';
 import { type BlockLayout, FIELD, getFieldEnd } from './layout.ts';
-import { getRlpPrefixLength, getPayloadStart, writeRlpPrefix } from './rlp.ts';
+import { getPayloadStart, getRlpPrefixLength, writeRlpPrefix } from './rlp.ts';
 
 /** Throws `BlockDamaged` if the header's extraData does not have the format that the rule needs. */
 export function computeBlockHash(bytes: Uint8Array, layout: BlockLayout, rule: HashRule, keccak: Keccak): Uint8Array {
@@ -13,7 +13,11 @@ export function computeBlockHash(bytes: Uint8Array, layout: BlockLayout, rule: H
 }
 
 /** Returns a re-encoded copy of the header with its extraData rebuilt from the given parts. */
-export function replaceHeaderExtraData(bytes: Uint8Array, layout: BlockLayout, { before, kept, added }: ExtraDataParts): Uint8Array {
+export function replaceHeaderExtraData(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  { before, kept, added }: ExtraDataParts,
+): Uint8Array {
   const listed = kept === undefined ? 0 : kept[1] - kept[0] + added.length;
   const extra = before[1] - before[0] + (kept === undefined ? 0 : getRlpPrefixLength(listed) + listed);
   const start = getPayloadStart(bytes, layout.header);

@@ -4,8 +4,15 @@ import { BlockNotRebuilt } from '../nodes/errors.ts';
 import { createBodyChecker } from './body.ts';
 import { computeBlockHash } from './hash.ts';
 import { getCandidateHashRules } from './hash-rules.ts';
-import { HEADER, LATER_HEADER, createObjectCodec, createObjectListCodec, TRANSACTIONS, WITHDRAWAL } from './json-fields.ts';
-import { toHex, type Keccak } from './keccak.ts';
+import {
+  createObjectCodec,
+  createObjectListCodec,
+  HEADER,
+  LATER_HEADER,
+  TRANSACTIONS,
+  WITHDRAWAL,
+} from './json-fields.ts';
+import { type Keccak, toHex } from './keccak.ts';
 import { createBlockLayout, readLayout } from './layout.ts';
 import { encodeRlp, type RlpItem } from './rlp-write.ts';
 
@@ -37,7 +44,9 @@ export function createBlockRebuilder(keccak: Keccak): RebuildBlock {
 
   function verifyRebuiltBlock(bytes: Uint8Array, reported: string): void {
     readLayout(bytes, 0, bytes.length, layout);
-    const hashes = getCandidateHashRules(bytes, layout, 'auto').map((rule) => toHex(computeBlockHash(bytes, layout, rule, keccak)));
+    const hashes = getCandidateHashRules(bytes, layout, 'auto').map((rule) =>
+      toHex(computeBlockHash(bytes, layout, rule, keccak)),
+    );
     if (!hashes.includes(reported)) {
       throw new BlockNotRebuilt(
         `block ${layout.number} would have the hash ${hashes[0]}, but the node says ${reported}`,
@@ -77,7 +86,9 @@ function toBlockItems(json: JsonBlock, ommers: readonly unknown[]): RlpItem {
     toHeaderItem(json),
     json.transactions.map(toTransactionItem),
     ommers.map(toHeaderItem),
-    ...(json.withdrawals === undefined || json.withdrawals === null ? [] : [createObjectListCodec(WITHDRAWAL)(json.withdrawals)]),
+    ...(json.withdrawals === undefined || json.withdrawals === null
+      ? []
+      : [createObjectListCodec(WITHDRAWAL)(json.withdrawals)]),
   ];
 }
 

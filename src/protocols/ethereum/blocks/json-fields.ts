@@ -20,7 +20,8 @@ const encodeQuantity: FieldCodec = (value) => {
 };
 
 /** Empty if the transaction creates a contract. */
-const encodeRecipient: FieldCodec = (value) => (value === null || value === undefined ? decodeHex('') : encodeData(value));
+const encodeRecipient: FieldCodec = (value) =>
+  value === null || value === undefined ? decodeHex('') : encodeData(value);
 const encodeDataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(encodeData);
 
 /** The codec converts an object to an RLP list of these fields. */
@@ -40,7 +41,16 @@ const defineFields = (codec: FieldCodec, ...names: string[]): Fields => names.ma
 
 /** Fields of every header, in the order of the yellow paper. */
 export const HEADER: Fields = [
-  ...defineFields(encodeData, 'parentHash', 'sha3Uncles', 'miner', 'stateRoot', 'transactionsRoot', 'receiptsRoot', 'logsBloom'),
+  ...defineFields(
+    encodeData,
+    'parentHash',
+    'sha3Uncles',
+    'miner',
+    'stateRoot',
+    'transactionsRoot',
+    'receiptsRoot',
+    'logsBloom',
+  ),
   ...defineFields(encodeQuantity, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
   ...defineFields(encodeData, 'extraData', 'mixHash', 'nonce'),
 ];
@@ -59,11 +69,19 @@ export const WITHDRAWAL: Fields = [
   ...defineFields(encodeQuantity, 'amount'),
 ];
 
-const CALL: Fields = [...defineFields(encodeQuantity, 'gas'), ['to', encodeRecipient], ...defineFields(encodeQuantity, 'value'), ...defineFields(encodeData, 'input')];
+const CALL: Fields = [
+  ...defineFields(encodeQuantity, 'gas'),
+  ['to', encodeRecipient],
+  ...defineFields(encodeQuantity, 'value'),
+  ...defineFields(encodeData, 'input'),
+];
 const SIGNED = defineFields(encodeQuantity, 'yParity', 'r', 's');
 const ACCESS: Fields = [...defineFields(encodeData, 'address'), ...defineFields(encodeDataList, 'storageKeys')];
 const ACCESSES: Fields = [['accessList', createObjectListCodec(ACCESS)]];
-const FEES: Fields = [...defineFields(encodeQuantity, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'), ...CALL];
+const FEES: Fields = [
+  ...defineFields(encodeQuantity, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'),
+  ...CALL,
+];
 const AUTHORIZATION: Fields = [
   ...defineFields(encodeQuantity, 'chainId'),
   ...defineFields(encodeData, 'address'),
@@ -76,6 +94,12 @@ export const TRANSACTIONS: Readonly<Record<number, Fields>> = {
   0: [...defineFields(encodeQuantity, 'nonce', 'gasPrice'), ...CALL, ...defineFields(encodeQuantity, 'v', 'r', 's')],
   1: [...defineFields(encodeQuantity, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
   2: [...FEES, ...ACCESSES, ...SIGNED],
-  3: [...FEES, ...ACCESSES, ...defineFields(encodeQuantity, 'maxFeePerBlobGas'), ...defineFields(encodeDataList, 'blobVersionedHashes'), ...SIGNED],
+  3: [
+    ...FEES,
+    ...ACCESSES,
+    ...defineFields(encodeQuantity, 'maxFeePerBlobGas'),
+    ...defineFields(encodeDataList, 'blobVersionedHashes'),
+    ...SIGNED,
+  ],
   4: [...FEES, ...ACCESSES, ['authorizationList', createObjectListCodec(AUTHORIZATION)], ...SIGNED],
 };

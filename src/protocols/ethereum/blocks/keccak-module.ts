@@ -15,7 +15,9 @@ const ABSORBED_LANES = BLOCK_BYTES / 8;
 const ROUNDS = 24;
 
 /** Rotation of lane x + 5y. */
-const ROTATIONS = [0, 1, 62, 28, 27, 36, 44, 6, 55, 20, 3, 10, 43, 25, 39, 41, 45, 15, 21, 8, 18, 2, 61, 56, 14] as const;
+const ROTATIONS = [
+  0, 1, 62, 28, 27, 36, 44, 6, 55, 20, 3, 10, 43, 25, 39, 41, 45, 15, 21, 8, 18, 2, 61, 56, 14,
+] as const;
 
 /** The round constants, computed with the linear feedback shift register that defines them. */
 export function computeRoundConstants(): bigint[] {
@@ -39,13 +41,24 @@ const emitStore = (offset: number): Code => [0x37, 3, ...encodeUnsignedLeb128(of
 const emitI32Const = (value: number): Code => [0x41, ...encodeSignedLeb128(value)];
 const emitRotateLeft = (by: number): Code => (by === 0 ? [] : [0x42, by, 0x89]);
 const NOT: Code = [0x42, 0x7f, 0x85];
-const [XOR, AND, ADD, SUBTRACT, NOT_EQUAL] = [0x85, 0x83, 0x6a, 0x6b, 0x47] as const;
+const XOR = 0x85;
+const AND = 0x83;
+const ADD = 0x6a;
+const SUBTRACT = 0x6b;
+const NOT_EQUAL = 0x47;
 const LOOP: Code = [0x03, 0x40];
-const [REPEAT_IF, END] = [[0x0d, 0], 0x0b] as const;
+const REPEAT_IF = [0x0d, 0];
+const END = 0x0b;
 
 /** Local variables: the two parameters, a pointer to the constants, and the lanes. */
-const [AT, BLOCKS, CONSTANT] = [0, 1, 2];
-const [A, E, C, D, B] = [3, 3 + LANES, 3 + 2 * LANES, 8 + 2 * LANES, 13 + 2 * LANES];
+const AT = 0;
+const BLOCKS = 1;
+const CONSTANT = 2;
+const A = 3;
+const E = 3 + LANES;
+const C = 3 + 2 * LANES;
+const D = 8 + 2 * LANES;
+const B = 13 + 2 * LANES;
 const LANE_LOCALS = 2 * LANES + 15;
 
 const FIVE = [0, 1, 2, 3, 4] as const;
@@ -59,7 +72,9 @@ function emitRound(from: number, to: number, constant: number): Code {
   ]);
   const effect = FIVE.flatMap((x) => [
     ...emitLocalGet(C + ((x + 4) % 5)),
-    ...[...emitLocalGet(C + ((x + 1) % 5)), ...emitRotateLeft(1), XOR],
+    ...emitLocalGet(C + ((x + 1) % 5)),
+    ...emitRotateLeft(1),
+    XOR,
     ...emitLocalSet(D + x),
   ]);
   return [...parity, ...effect, ...FIVE.flatMap((row) => emitOutputRow(from, to, row)), ...emitIota(to, constant)];
@@ -70,31 +85,76 @@ function emitOutputRow(from: number, to: number, row: number): Code {
   const rotated = FIVE.flatMap((column) => {
     const x = (3 * (row + 2 * column)) % 5;
     const lane = x + 5 * column;
-    return [...emitLocalGet(from + lane), ...emitLocalGet(D + x), XOR, ...emitRotateLeft(ROTATIONS[lane] ?? 0), ...emitLocalSet(B + column)];
+    return [
+      ...emitLocalGet(from + lane),
+      ...emitLocalGet(D + x),
+      XOR,
+      ...emitRotateLeft(ROTATIONS[lane] ?? 0),
+      ...emitLocalSet(B + column),
+    ];
   });
   const combined = FIVE.flatMap((x) => [
-    ...[...emitLocalGet(B + x), ...emitLocalGet(B + ((x + 1) % 5)), ...NOT, ...emitLocalGet(B + ((x + 2) % 5)), AND, XOR],
+    ...emitLocalGet(B + x),
+    ...emitLocalGet(B + ((x + 1) % 5)),
+    ...NOT,
+    ...emitLocalGet(B + ((x + 2) % 5)),
+    AND,
+    XOR,
     ...emitLocalSet(to + 5 * row + x),
   ]);
   return [...rotated, ...combined];
 }
 
-const emitIota = (to: number, offset: number): Code => [...emitLocalGet(to), ...emitLocalGet(CONSTANT), ...emitLoad(offset), XOR, ...emitLocalSet(to)];
+const emitIota = (to: number, offset: number): Code => [
+  ...emitLocalGet(to),
+  ...emitLocalGet(CONSTANT),
+  ...emitLoad(offset),
+  XOR,
+  ...emitLocalSet(to),
+];
 
 function emitAbsorb(): Code {
   const lanes = Array.from({ length: LANES }, (_, lane) => lane);
-  const emitIncrement = (local: number, by: number): Code => [...emitLocalGet(local), ...emitI32Const(by), ADD, ...emitLocalSet(local)];
-  const twoRounds = [...emitRound(A, E, MEMORY.constants), ...emitRound(E, A, MEMORY.constants + 8), ...emitIncrement(CONSTANT, 16)];
+  const emitIncrement = (local: number, by: number): Code => [
+    ...emitLocalGet(local),
+    ...emitI32Const(by),
+    ADD,
+    ...emitLocalSet(local),
+  ];
+  const twoRounds = [
+    ...emitRound(A, E, MEMORY.constants),
+    ...emitRound(E, A, MEMORY.constants + 8),
+    ...emitIncrement(CONSTANT, 16),
+  ];
   return [
     ...lanes.flatMap((lane) => [...emitI32Const(0), ...emitLoad(MEMORY.state + 8 * lane), ...emitLocalSet(A + lane)]),
     ...LOOP,
     ...lanes
       .slice(0, ABSORBED_LANES)
-      .flatMap((lane) => [...[...emitLocalGet(A + lane), ...emitLocalGet(AT), ...emitLoad(8 * lane), XOR], ...emitLocalSet(A + lane)]),
-    ...[...emitI32Const(0), ...emitLocalSet(CONSTANT)],
-    ...[...LOOP, ...twoRounds, ...emitLocalGet(CONSTANT), ...emitI32Const(8 * ROUNDS), NOT_EQUAL, ...REPEAT_IF, END],
+      .flatMap((lane) => [
+        ...emitLocalGet(A + lane),
+        ...emitLocalGet(AT),
+        ...emitLoad(8 * lane),
+        XOR,
+        ...emitLocalSet(A + lane),
+      ]),
+    ...emitI32Const(0),
+    ...emitLocalSet(CONSTANT),
+    ...LOOP,
+    ...twoRounds,
+    ...emitLocalGet(CONSTANT),
+    ...emitI32Const(8 * ROUNDS),
+    NOT_EQUAL,
+    ...REPEAT_IF,
+    END,
     ...emitIncrement(AT, BLOCK_BYTES),
-    ...[...emitLocalGet(BLOCKS), ...emitI32Const(1), SUBTRACT, 0x22, BLOCKS, ...REPEAT_IF, END],
+    ...emitLocalGet(BLOCKS),
+    ...emitI32Const(1),
+    SUBTRACT,
+    0x22,
+    BLOCKS,
+    ...REPEAT_IF,
+    END,
     ...lanes.flatMap((lane) => [...emitI32Const(0), ...emitLocalGet(A + lane), ...emitStore(MEMORY.state + 8 * lane)]),
     END,
   ];
@@ -102,11 +162,19 @@ function emitAbsorb(): Code {
 
 /** The bytes of the module. It exports `memory` (one page) and `absorb`. */
 export function buildKeccakModule(): Uint8Array<ArrayBuffer> {
-  const [i32, i64] = [0x7f, 0x7e];
+  const i32 = 0x7f;
+  const i64 = 0x7e;
   const encodeName = (text: string): Code => [text.length, ...Buffer.from(text)];
   const body = [2, 1, i32, LANE_LOCALS, i64, ...emitAbsorb()];
   return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+    0x00,
+    0x61,
+    0x73,
+    0x6d,
+    1,
+    0,
+    0,
+    0,
     ...encodeSection(1, [1, 0x60, 2, i32, i32, 0]),
     ...encodeSection(3, [1, 0]),
     ...encodeSection(5, [1, 0, 1]),

@@ -1,4 +1,4 @@
-import { BLOCK_BYTES, INPUT_BYTES, buildKeccakModule, MEMORY, computeRoundConstants } from './keccak-module.ts';
+import { BLOCK_BYTES, buildKeccakModule, computeRoundConstants, INPUT_BYTES, MEMORY } from './keccak-module.ts';
 
 /** Keccak-256 of the concatenated arguments. Returns a new array. */
 export type Keccak = (first: Uint8Array, second?: Uint8Array) => Uint8Array;

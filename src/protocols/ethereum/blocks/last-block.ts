@@ -1,5 +1,5 @@
+import { createBlockLayout, FIELD, getFieldEnd, getFieldStart, readLayout } from './layout.ts';
 import { createBlockSplitter } from './splitter.ts';
-import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from './layout.ts';
 
 /** Reads a stream of blocks and keeps the last one. */
 export interface LastBlockTracker {
@@ -23,7 +23,10 @@ export function createLastBlockTracker(): LastBlockTracker {
       if (length === 0) return undefined;
       const layout = createBlockLayout();
       readLayout(latest, 0, length, layout);
-      const root = latest.subarray(getFieldStart(latest, layout, FIELD.stateRoot), getFieldEnd(layout, FIELD.stateRoot));
+      const root = latest.subarray(
+        getFieldStart(latest, layout, FIELD.stateRoot),
+        getFieldEnd(layout, FIELD.stateRoot),
+      );
       return `0x${Buffer.from(root).toString('hex')}`;
     },
   };

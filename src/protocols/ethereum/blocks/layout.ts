@@ -1,28 +1,41 @@
 import { RlpInvalid } from '../errors.ts';
-import { readRlpInteger, isList, readItemOffsets, getPayloadStart } from './rlp.ts';
+import { getPayloadStart, isList, readItemOffsets, readRlpInteger } from './rlp.ts';
 
 /** Indexes of the header fields in use. Fields after the 17th are preserved but not parsed. */
 export const FIELD = {
-  ...{
-    parentHash: 0,
-    ommersHash: 1,
-    coinbase: 2,
-    stateRoot: 3,
-    transactionsRoot: 4,
-    receiptsRoot: 5,
-    difficulty: 7,
-    number: 8,
-    timestamp: 11,
-    extraData: 12,
-    mixHash: 13,
-    nonce: 14,
-    withdrawalsRoot: 16,
-  },
+  parentHash: 0,
+  ommersHash: 1,
+  coinbase: 2,
+  stateRoot: 3,
+  transactionsRoot: 4,
+  receiptsRoot: 5,
+  difficulty: 7,
+  number: 8,
+  timestamp: 11,
+  extraData: 12,
+  mixHash: 13,
+  nonce: 14,
+  withdrawalsRoot: 16,
 } as const;
 
 /** Byte lengths of the fixed-size header fields. Ethereum clients reject any other length. */
 const WIDTHS: readonly (number | undefined)[] = [
-  ...[32, 32, 20, 32, 32, 32, 256, undefined, undefined, undefined, undefined, undefined, undefined, 32, 8, undefined],
+  32,
+  32,
+  20,
+  32,
+  32,
+  32,
+  256,
+  undefined,
+  undefined,
+  undefined,
+  undefined,
+  undefined,
+  undefined,
+  32,
+  8,
+  undefined,
   32,
 ];
 /** Every header since Frontier has at least 15 fields. */
@@ -43,7 +56,13 @@ export interface BlockLayout {
 }
 
 export const createBlockLayout = (): BlockLayout => ({
-  ...{ header: 0, headerEnd: 0, fields: [], fieldCount: 0, items: [], itemCount: 0, number: 0 },
+  header: 0,
+  headerEnd: 0,
+  fields: [],
+  fieldCount: 0,
+  items: [],
+  itemCount: 0,
+  number: 0,
 });
 
 /** Finds the parts of the block at `at`. Throws `RlpInvalid`. */
@@ -76,7 +95,8 @@ export function readHeader(bytes: Uint8Array, at: number, end: number, into: Blo
   }
 }
 
-export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): number => fields[field + 1] ?? headerEnd;
+export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): number =>
+  fields[field + 1] ?? headerEnd;
 
 /** Start of a field's content. */
 export const getFieldStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>

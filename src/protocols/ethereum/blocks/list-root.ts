@@ -1,7 +1,7 @@
 import { BlockDamaged } from '../errors.ts';
 import type { Keccak } from './keccak.ts';
-import { toItemIndex, getKeyNibble, countKeyNibbles, getEncodedPathLength, writePath } from './list-keys.ts';
-import { getRlpPrefixLength, isList, getPayloadStart, writeRlpPrefix } from './rlp.ts';
+import { countKeyNibbles, getEncodedPathLength, getKeyNibble, toItemIndex, writePath } from './list-keys.ts';
+import { getPayloadStart, getRlpPrefixLength, isList, writeRlpPrefix } from './rlp.ts';
 
 /**
  * Computes the trie root of a list, as stored in a block header (`derive_sha`). The key of an item is the RLP of its
@@ -64,7 +64,8 @@ function writeNode(trie: Trie, from: number, to: number, depth: number, out: Uin
 
 /** Number of equal nibbles of two keys from `depth` on. Keys between them have the same ones. */
 function countSharedNibbles(trie: Trie, first: number, last: number, depth: number): number {
-  const [a, b] = [getItemIndex(trie, first), getItemIndex(trie, last)];
+  const a = getItemIndex(trie, first);
+  const b = getItemIndex(trie, last);
   let shared = 0;
   while (getKeyNibble(a, depth + shared) === getKeyNibble(b, depth + shared)) shared += 1;
   return shared;
@@ -106,7 +107,8 @@ function putReference(keccak: Keccak, node: Uint8Array, rest: Uint8Array | undef
 function writeLeaf(trie: Trie, position: number, depth: number, out: Uint8Array, at: number): number {
   const { bytes, items, keccak } = trie;
   const index = getItemIndex(trie, position);
-  const [start, end] = [items[index] ?? 0, items[index + 1] ?? 0];
+  const start = items[index] ?? 0;
+  const end = items[index + 1] ?? 0;
   // A typed transaction is already an RLP string and is used as is. A list must be wrapped in a string.
   const typed = !isList(bytes, start);
   if (typed && getPayloadStart(bytes, start) === end) throw new BlockDamaged(`item ${index} of a list is empty`);

@@ -30,5 +30,8 @@ function writeItem(item: RlpItem, into: Uint8Array, at: number): number {
     into.set(item, from);
     return from + item.length;
   }
-  return item.reduce<number>((next, one) => writeItem(one, into, next), writeRlpPrefix(into, at, 0xc0, getPayloadLength(item)));
+  return item.reduce<number>(
+    (next, one) => writeItem(one, into, next),
+    writeRlpPrefix(into, at, 0xc0, getPayloadLength(item)),
+  );
 }

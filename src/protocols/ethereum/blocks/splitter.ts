@@ -74,7 +74,13 @@ export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES
 }
 
 /** Length of the block at `at`. Undefined if too few bytes have arrived. */
-function readBlockLength(bytes: Uint8Array, at: number, end: number, offset: number, maxBytes: number): number | undefined {
+function readBlockLength(
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  offset: number,
+  maxBytes: number,
+): number | undefined {
   if (!isList(bytes, at))
     throw new ChainFileDamaged(`byte ${offset}: no block begins here; the file is not RLP from here on`);
   const length = readItemLengthOrThrow(bytes, at, end, offset);

@@ -1,4 +1,4 @@
-import { type BlockLayout, FIELD, getFieldStart, getFieldEnd } from './layout.ts';
+import { type BlockLayout, FIELD, getFieldEnd, getFieldStart } from './layout.ts';
 
 /** Returns the header's raw timestamp: seconds, or nanoseconds under Raft (rounded to a JavaScript number). */
 export const readTimestamp = (bytes: Uint8Array, layout: BlockLayout): number =>

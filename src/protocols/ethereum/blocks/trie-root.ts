@@ -24,14 +24,19 @@ const EMPTY = new Uint8Array();
 
 /** Builds the trie node for these sorted leaves, whose paths are equal before `depth`. */
 function buildNode(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
-  const [first, last] = [leaves[0], leaves.at(-1)];
+  const first = leaves[0];
+  const last = leaves.at(-1);
   if (first === undefined || last === undefined) return EMPTY;
   if (first === last) return [encodeHexPrefix(first.path.slice(depth), true), first.value];
   let fork = depth;
   while (first.path[fork] === last.path[fork]) fork += 1;
-  if (fork > depth) return [encodeHexPrefix(first.path.slice(depth, fork), false), buildNodeReference(leaves, fork, keccak)];
+  if (fork > depth)
+    return [encodeHexPrefix(first.path.slice(depth, fork), false), buildNodeReference(leaves, fork, keccak)];
   const children = Array.from('0123456789abcdef', (digit) => leaves.filter(({ path }) => path[depth] === digit));
-  return [...children.map((child) => (child.length === 0 ? EMPTY : buildNodeReference(child, depth + 1, keccak))), EMPTY];
+  return [
+    ...children.map((child) => (child.length === 0 ? EMPTY : buildNodeReference(child, depth + 1, keccak))),
+    EMPTY,
+  ];
 }
 
 /** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */

@@ -1,11 +1,11 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
-import { BlockDamaged, ChainBroken, HashRuleUnclear, RlpInvalid, describeUncertainHash } from '../errors.ts';
+import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear, RlpInvalid } from '../errors.ts';
 import type { ChainFileReport, ChainProblem, LastBlock } from '../report.ts';
 import { createBodyChecker } from './body.ts';
 import { computeBlockHash } from './hash.ts';
-import { type HashRule, isIstanbul, type RuleChoice, getCandidateHashRules } from './hash-rules.ts';
-import { toHex, type Keccak, isSameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, getFieldStart, createBlockLayout, readHeader, readLayout } from './layout.ts';
+import { getCandidateHashRules, type HashRule, isIstanbul, type RuleChoice } from './hash-rules.ts';
+import { isSameHash, type Keccak, toHex } from './keccak.ts';
+import { type BlockLayout, createBlockLayout, FIELD, getFieldStart, readHeader, readLayout } from './layout.ts';
 
 /** Verifies a stream of blocks. Continues after damage as long as it can find the next block. */
 export interface BlockVerifier {
@@ -132,7 +132,8 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     block(bytes, at, end, offset) {
       state.blocks += 1;
       if (!tryCheck(offset, at, () => readLayout(bytes, at, end, layout))) return resetPreviousBlock();
-      if (!tryCheck(offset, at, () => appendBlock(bytes)) && state.previous?.number !== layout.number) resetPreviousBlock();
+      if (!tryCheck(offset, at, () => appendBlock(bytes)) && state.previous?.number !== layout.number)
+        resetPreviousBlock();
       if (onHeader !== undefined) tryCheck(offset, at, () => onHeader(bytes, layout));
       tryCheck(offset, at, () => {
         const { transactions, unchecked } = check(bytes, layout);

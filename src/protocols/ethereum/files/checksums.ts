@@ -73,7 +73,9 @@ export function findChecksumProblems(lists: readonly Checksums[], files: readonl
   const byFolder = Map.groupBy(lists, ({ name }) => resolve(dirname(name)));
   const deepestFirst = [...byFolder.keys()].toSorted((a, b) => b.length - a.length);
   const listed = Map.groupBy(files, ({ name }) => deepestFirst.find((folder) => isInsideFolder(folder, name)));
-  return [...byFolder].flatMap(([folder, folderLists]) => findFolderProblems(folderLists, listed.get(folder) ?? [], files.at(-1)));
+  return [...byFolder].flatMap(([folder, folderLists]) =>
+    findFolderProblems(folderLists, listed.get(folder) ?? [], files.at(-1)),
+  );
 }
 
 const isInsideFolder = (folder: string, name: string): boolean => !relative(folder, resolve(name)).startsWith('..');

@@ -1,14 +1,21 @@
 import { basename } from 'node:path';
 import { createByteReader } from '../../../io/compression/byte-reader.ts';
-import { toHex, type Keccak, isSameHash } from '../blocks/keccak.ts';
-import { type BlockLayout, FIELD, getFieldStart, getFieldEnd, createBlockLayout, readHeader } from '../blocks/layout.ts';
+import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
+import {
+  type BlockLayout,
+  createBlockLayout,
+  FIELD,
+  getFieldEnd,
+  getFieldStart,
+  readHeader,
+} from '../blocks/layout.ts';
 import { createListRootHasher } from '../blocks/list-root.ts';
-import { readItemOffsets, getPayloadStart } from '../blocks/rlp.ts';
+import { getPayloadStart, readItemOffsets } from '../blocks/rlp.ts';
 import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
-import { computeAccumulator, hashHeaderRecord, toUint256LittleEndian, MAX_ERA_BLOCKS } from './accumulator.ts';
+import { computeAccumulator, hashHeaderRecord, MAX_ERA_BLOCKS, toUint256LittleEndian } from './accumulator.ts';
 import { createEraRecordReader, TYPE } from './era-records.ts';
 import { assertList, expandReceipts, wrapRlpList } from './receipts.ts';
-import { readRecordHead, type StoreRecord, decompressRecord } from './records.ts';
+import { decompressRecord, readRecordHead, type StoreRecord } from './records.ts';
 
 /** The header fields against which a block's body, receipts and difficulty records are checked. */
 interface Header {
@@ -41,7 +48,8 @@ export async function* readEraBlocks(
       const block = archive.take(await records.next());
       if (block !== undefined) yield block;
     }
-    if (await input.hasMore()) throw new ChainFileDamaged(`byte ${input.getOffset()}: bytes follow the index of the archive`);
+    if (await input.hasMore())
+      throw new ChainFileDamaged(`byte ${input.getOffset()}: bytes follow the index of the archive`);
     const foreign = await records.explain();
     if (foreign !== undefined) throw foreign;
     assertNameMatchesContent(name, archive.id());
@@ -68,7 +76,12 @@ function createArchiveReader(keccak: Keccak) {
   const items: number[] = [];
   const headers: Header[] = [];
   /** Positions of the records of each kind. */
-  const positions = { headers: [] as number[], bodies: [] as number[], receipts: [] as number[], totals: [] as number[] };
+  const positions = {
+    headers: [] as number[],
+    bodies: [] as number[],
+    receipts: [] as number[],
+    totals: [] as number[],
+  };
   let total: bigint | undefined;
   const records: Uint8Array[] = [];
   let accumulator: Uint8Array | undefined;
@@ -89,7 +102,8 @@ function createArchiveReader(keccak: Keccak) {
     const bytes = decompressRecord(record);
     assertList(bytes);
     readHeader(bytes, 0, bytes.length, layout);
-    if (headers.length === MAX_ERA_BLOCKS) throw createDamageError(record, `the archive has more than ${MAX_ERA_BLOCKS} blocks`);
+    if (headers.length === MAX_ERA_BLOCKS)
+      throw createDamageError(record, `the archive has more than ${MAX_ERA_BLOCKS} blocks`);
     positions.headers.push(record.at);
     const receiptsRoot = copyField(bytes, layout, FIELD.receiptsRoot);
     const difficulty = BigInt(`0x0${Buffer.from(copyField(bytes, layout, FIELD.difficulty)).toString('hex')}`);
@@ -112,7 +126,10 @@ function createArchiveReader(keccak: Keccak) {
     const receipts = record.type === TYPE.receipts ? stored : expandReceipts(stored, keccak);
     const root = computeRoot(receipts, items, readItemOffsets(receipts, 0, receipts.length, items));
     if (isSameHash(receiptsRoot, 0, root)) return;
-    throw createDamageError(record, `the receipts of block ${number} have the root ${toHex(root)}, not ${toHex(receiptsRoot)}`);
+    throw createDamageError(
+      record,
+      `the receipts of block ${number} have the root ${toHex(root)}, not ${toHex(receiptsRoot)}`,
+    );
   }
 
   /** The archive's first total difficulty cannot be derived, so it is trusted here. The accumulator covers it. */
@@ -122,7 +139,10 @@ function createArchiveReader(keccak: Keccak) {
     const known = number === 0 ? difficulty : total === undefined ? undefined : total + difficulty;
     total = known ?? declared;
     if (record.data.length !== 32 || declared !== total) {
-      throw createDamageError(record, `the total difficulty of block ${number} is not that of the one before it and its own`);
+      throw createDamageError(
+        record,
+        `the total difficulty of block ${number} is not that of the one before it and its own`,
+      );
     }
     // Blocks under proof of stake are not in the accumulator.
     if (difficulty > 0n) records.push(hashHeaderRecord(hash, toUint256LittleEndian(total)));
@@ -131,11 +151,15 @@ function createArchiveReader(keccak: Keccak) {
   function processAccumulator(record: StoreRecord): void {
     accumulator = computeAccumulator(records);
     if (record.data.equals(accumulator) && records.length > 0) return;
-    throw createDamageError(record, `the accumulator of the archive is ${toHex(accumulator)}, but it says ${toHex(record.data)}`);
+    throw createDamageError(
+      record,
+      `the accumulator of the archive is ${toHex(accumulator)}, but it says ${toHex(record.data)}`,
+    );
   }
 
   function processIndex(record: StoreRecord): void {
-    const [first, last] = [headers[0], headers.at(-1)];
+    const first = headers[0];
+    const last = headers.at(-1);
     const counts = Object.values(positions).map(({ length }) => length);
     if (first === undefined || last === undefined || counts.some((count) => count !== 0 && count !== headers.length)) {
       throw createDamageError(record, 'the archive does not have all parts of its blocks');
@@ -144,7 +168,8 @@ function createArchiveReader(keccak: Keccak) {
     if (hasDifficulty !== (accumulator !== undefined) || positions.bodies.length === 0) {
       throw createDamageError(record, 'the archive has no accumulator, or no bodies');
     }
-    const parts = record.type === TYPE.index ? [positions.headers] : Object.values(positions).filter(({ length }) => length);
+    const parts =
+      record.type === TYPE.index ? [positions.headers] : Object.values(positions).filter(({ length }) => length);
     const offsets = headers.flatMap((_, n) => parts.map((part) => BigInt((part[n] ?? 0) - record.at)));
     const numbers = [BigInt(first.number), ...offsets];
     if (record.type === TYPE.partsIndex) numbers.push(BigInt(parts.length));

@@ -9,8 +9,14 @@ import { type RecordHead, readRecordData, readRecordHead, type StoreRecord } fro
  * record that precedes them has no data.
  */
 export const TYPE = {
-  ...{ header: 0x03, body: 0x04, receipts: 0x05, shortReceipts: 0x0a, difficulty: 0x06, accumulator: 0x07 },
-  ...{ index: 0x3266, partsIndex: 0x3267 },
+  header: 0x03,
+  body: 0x04,
+  receipts: 0x05,
+  shortReceipts: 0x0a,
+  difficulty: 0x06,
+  accumulator: 0x07,
+  index: 0x3266,
+  partsIndex: 0x3267,
 } as const;
 
 const TYPES: ReadonlySet<number> = new Set(Object.values(TYPE));

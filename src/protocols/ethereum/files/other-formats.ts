@@ -12,7 +12,8 @@ export interface FileFormat {
   readonly remedy: string;
 }
 
-const formatUnpackRemedy = (command: string): string => `Unpack it first with \`${command}\`. Then give the unpacked file.`;
+const formatUnpackRemedy = (command: string): string =>
+  `Unpack it first with \`${command}\`. Then give the unpacked file.`;
 
 /** Magic bytes of formats that users may pass by mistake. No block starts with any of them. */
 const FORMATS: readonly (FileFormat & { readonly magic: string })[] = [
@@ -27,22 +28,26 @@ const FORMATS: readonly (FileFormat & { readonly magic: string })[] = [
   { magic: '1f9d', is: 'compressed by compress', remedy: formatUnpackRemedy('uncompress -k FILE') },
   { magic: '526172211a07', is: 'a rar archive', remedy: formatUnpackRemedy('unrar x FILE') },
   {
-    ...{ magic: Buffer.from('Salted__').toString('hex'), is: 'encrypted by openssl' },
+    magic: Buffer.from('Salted__').toString('hex'),
+    is: 'encrypted by openssl',
     remedy: formatUnpackRemedy('openssl enc -d -in FILE -out OUT …'),
   },
   { magic: '377abcaf271c', is: 'a 7z archive', remedy: formatUnpackRemedy('7z x FILE') },
   {
-    ...{ magic: Buffer.from('age-encryption.org/').toString('hex'), is: 'encrypted by age' },
+    magic: Buffer.from('age-encryption.org/').toString('hex'),
+    is: 'encrypted by age',
     remedy: formatUnpackRemedy('age -d -i IDENTITY -o OUT FILE'),
   },
   {
-    ...{ magic: '7b', is: 'JSON' },
+    magic: '7b',
+    is: 'JSON',
     remedy:
       'If it is the genesis, give it with `--genesis FILE`. If it has blocks, export them again in binary form into a new ' +
       'file, with `besu blocks export --format=RLP` or `geth export`: both overwrite the file that they are given.',
   },
   {
-    ...{ magic: '00051607', is: 'a file in which macOS keeps the attributes of another one' },
+    magic: '00051607',
+    is: 'a file in which macOS keeps the attributes of another one',
     remedy: 'Leave it out. On macOS, `COPYFILE_DISABLE=1 tar …` packs an archive without such files.',
   },
   {

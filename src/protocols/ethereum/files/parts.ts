@@ -1,16 +1,16 @@
 import { stat } from 'node:fs/promises';
 import { type ByteReader, createByteReader } from '../../../io/compression/byte-reader.ts';
 import { decompressBzip2 } from '../../../io/compression/bzip2.ts';
-import { detectCompression, decompressStream, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
-import { ArchiveDamaged, isTar, TarEntryRefused, readTarFiles } from '../../../io/compression/tar.ts';
+import { decompressStream, detectCompression, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
+import { ArchiveDamaged, isTar, readTarFiles, TarEntryRefused } from '../../../io/compression/tar.ts';
 import { openDecompressed, readStoredBytes } from '../../../io/decompressed-file.ts';
 import { CompressionDamaged } from '../../../io/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import type { Compression } from '../report.ts';
 import { isDamage } from '../verify-file.ts';
-import { isChecksumList, type Checksums, withSha256, readChecksums } from './checksums.ts';
-import { type FileFormat, OtherForm, detectOtherFormat } from './other-formats.ts';
+import { type Checksums, isChecksumList, readChecksums, withSha256 } from './checksums.ts';
+import { detectOtherFormat, type FileFormat, OtherForm } from './other-formats.ts';
 
 /** A file supplied by the user, possibly cut into parts by `split` or a similar tool. */
 export interface InputFile {
@@ -93,11 +93,15 @@ async function* createFailingStream(error: unknown): AsyncGenerator<Uint8Array> 
   throw error;
 }
 
-async function openDecompressedStream(source: AsyncIterable<Uint8Array>): Promise<{ compression: Compression; content: ByteReader }> {
+async function openDecompressedStream(
+  source: AsyncIterable<Uint8Array>,
+): Promise<{ compression: Compression; content: ByteReader }> {
   const stored = createByteReader(source, createTruncationError);
   const compression = detectBlockFileCompression(await stored.peekAtMost(MAGIC_BYTES));
   const bytes =
-    compression === 'bzip2' ? decompressBzip2(rejectEmptyBzip2Streams(stored.readRest())) : decompressStream(stored.readRest(), compression);
+    compression === 'bzip2'
+      ? decompressBzip2(rejectEmptyBzip2Streams(stored.readRest()))
+      : decompressStream(stored.readRest(), compression);
   return { compression, content: createByteReader(bytes, createTruncationError) };
 }
 
@@ -125,7 +129,11 @@ const createTruncationError = (offset: number, within: string): Error =>
 const detectBlockFileCompression = (head: Buffer): Compression =>
   /^BZh[1-9]/.test(head.toString('latin1')) ? 'bzip2' : detectCompression(head);
 
-async function readBlocksOrChecksums(content: ByteReader, name: string, keccak: Keccak): Promise<Pick<Part, 'blocks'> | Checksums> {
+async function readBlocksOrChecksums(
+  content: ByteReader,
+  name: string,
+  keccak: Keccak,
+): Promise<Pick<Part, 'blocks'> | Checksums> {
   const head = await content.peekAtMost(HEAD_BYTES);
   if (isChecksumList(head)) return readChecksums(content, name);
   if (head.toString('hex', 0, ERA_MAGIC.length / 2) === ERA_MAGIC) {
@@ -165,7 +173,11 @@ async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenera
  */
 export async function tryReadChecksumFile({ name, pieces }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
   for (const piece of pieces) await assertReadable(piece, name);
-  for await (const part of readFileParts(concatStreams(pieces.map((piece) => readStoredBytes(piece, () => {}))), name, keccak)) {
+  for await (const part of readFileParts(
+    concatStreams(pieces.map((piece) => readStoredBytes(piece, () => {}))),
+    name,
+    keccak,
+  )) {
     return 'sums' in part && part.name === name ? part : undefined;
   }
   return undefined;
@@ -184,7 +196,9 @@ export async function hasFileSignature(file: string, name: string): Promise<bool
   const head = await content.peekAtMost(HEAD_BYTES);
   await content.close();
   const digits = head.toString('hex');
-  return detectBlockFileCompression(head) !== 'none' || isTar(head) || digits.startsWith(ERA_MAGIC) || BLOCK.test(digits);
+  return (
+    detectBlockFileCompression(head) !== 'none' || isTar(head) || digits.startsWith(ERA_MAGIC) || BLOCK.test(digits)
+  );
 }
 
 async function assertReadable(file: string, name: string): Promise<void> {

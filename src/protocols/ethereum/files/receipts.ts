@@ -1,5 +1,5 @@
 import type { Keccak } from '../blocks/keccak.ts';
-import { getRlpPrefixLength, isList, readItemOffsets, getPayloadStart, writeRlpPrefix } from '../blocks/rlp.ts';
+import { getPayloadStart, getRlpPrefixLength, isList, readItemOffsets, writeRlpPrefix } from '../blocks/rlp.ts';
 import { RlpInvalid } from '../errors.ts';
 
 const BLOOM_BYTES = 256;
@@ -11,7 +11,9 @@ const BLOOM_BYTES = 256;
 export function expandReceipts(bytes: Uint8Array, keccak: Keccak): Uint8Array {
   const items: number[] = [];
   const count = readItemOffsets(bytes, 0, bytes.length, items);
-  return wrapRlpList(Array.from({ length: count }, (_, n) => expandReceipt(bytes, items[n] ?? 0, items[n + 1] ?? 0, keccak)));
+  return wrapRlpList(
+    Array.from({ length: count }, (_, n) => expandReceipt(bytes, items[n] ?? 0, items[n + 1] ?? 0, keccak)),
+  );
 }
 
 function expandReceipt(bytes: Uint8Array, at: number, end: number, keccak: Keccak): Uint8Array {
@@ -19,7 +21,12 @@ function expandReceipt(bytes: Uint8Array, at: number, end: number, keccak: Kecca
   if (readItemOffsets(bytes, at, end, parts) !== 4) throw new RlpInvalid(at, 'a receipt must have four parts');
   const [type = 0, status = 0, gas = 0, logs = 0] = parts;
   const bloom = prependRlpPrefix(0x80, [computeLogsBloom(bytes, logs, end, keccak)]);
-  const receipt = wrapRlpList([bytes.subarray(status, gas), bytes.subarray(gas, logs), bloom, bytes.subarray(logs, end)]);
+  const receipt = wrapRlpList([
+    bytes.subarray(status, gas),
+    bytes.subarray(gas, logs),
+    bloom,
+    bytes.subarray(logs, end),
+  ]);
   // 0 is written as an empty string.
   return bytes[type] === 0x80 ? receipt : prependRlpPrefix(0x80, [bytes.subarray(type, status), receipt]);
 }

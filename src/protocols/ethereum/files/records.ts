@@ -38,7 +38,8 @@ export async function readRecordData(input: ByteReader, head: RecordHead): Promi
 }
 
 const STREAM = Buffer.from('ff060000734e61507059', 'hex');
-const [COMPRESSED, PLAIN] = [0, 1];
+const COMPRESSED = 0;
+const PLAIN = 1;
 /** Snappy framing's limit on the uncompressed data of one chunk. */
 const MAX_CHUNK_BYTES = 65_536;
 
@@ -51,12 +52,15 @@ export function decompressRecord({ data, at }: StoreRecord): Buffer {
   let size = 0;
   for (let next = STREAM.length; next < data.length; ) {
     if (next + 8 > data.length) throw createDamageError('ends inside a chunk');
-    const [type, end] = [data.readUInt8(next), next + 4 + data.readUIntLE(next + 1, 3)];
+    const type = data.readUInt8(next);
+    const end = next + 4 + data.readUIntLE(next + 1, 3);
     if (type !== COMPRESSED && type !== PLAIN) throw createDamageError('has a chunk that programs skip');
     if (end > data.length || end < next + 8) throw createDamageError('ends inside a chunk');
-    const part = type === PLAIN ? data.subarray(next + 8, end) : decompressChunk(data.subarray(next + 8, end), createDamageError);
+    const part =
+      type === PLAIN ? data.subarray(next + 8, end) : decompressChunk(data.subarray(next + 8, end), createDamageError);
     if (part.length === 0 || part.length > MAX_CHUNK_BYTES) throw createDamageError('has a chunk of a wrong size');
-    if (maskCrc(computeCrc32c(part)) !== data.readUInt32LE(next + 4)) throw createDamageError('does not match its checksum');
+    if (maskCrc(computeCrc32c(part)) !== data.readUInt32LE(next + 4))
+      throw createDamageError('does not match its checksum');
     size += part.length;
     if (size > MAX_RECORD_BYTES) throw createDamageError(`has more than ${MAX_RECORD_BYTES} bytes`);
     parts.push(part);

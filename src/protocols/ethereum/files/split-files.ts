@@ -31,7 +31,8 @@ export async function groupSplitFiles(
 export function assertNoPartialSplitFile(reports: readonly ChainFileReport[]): void {
   const piece = reports.find(
     ({ file, problems }) =>
-      SPLIT_PART_NAME.test(file) && problems.some(({ error }) => error === 'ChainFileDamaged' || error === 'CompressionDamaged'),
+      SPLIT_PART_NAME.test(file) &&
+      problems.some(({ error }) => error === 'ChainFileDamaged' || error === 'CompressionDamaged'),
   );
   if (piece === undefined) return;
   throw new OtherForm(piece.file, { is: 'one of several pieces of a file', remedy: 'Give all of its pieces.' });

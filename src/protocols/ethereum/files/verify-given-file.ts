@@ -3,7 +3,7 @@ import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
 import { type VerifyFileOptions, verifyStream } from '../verify-file.ts';
 import { type Checksums, findChecksumProblems, type HashedFile, withSha256 } from './checksums.ts';
-import { type InputFile, concatStreams, readFileParts } from './parts.ts';
+import { concatStreams, type InputFile, readFileParts } from './parts.ts';
 
 export interface InputFileOptions extends VerifyFileOptions {
   /** Whether the reports need the file's SHA-256. */
@@ -21,10 +21,14 @@ export async function verifyInputFile(
   const reports: ChainFileReport[] = [];
   const lists: Checksums[] = [];
   const files: HashedFile[] = [];
-  const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) => (hash ? withSha256(bytes) : { bytes, sha256: () => undefined });
+  const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) =>
+    hash ? withSha256(bytes) : { bytes, sha256: () => undefined };
   const stored = pieces.map((piece) => withOptionalHash(readStoredBytes(piece, onRead)));
   const [first] = stored;
-  const whole = first !== undefined && stored.length === 1 ? first : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
+  const whole =
+    first !== undefined && stored.length === 1
+      ? first
+      : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
   for await (const part of readFileParts(whole.bytes, given, keccak)) {
     if ('sums' in part) {
       lists.push(part);
@@ -41,7 +45,10 @@ export async function verifyInputFile(
   const sums = collectChecksums(whole, ...(stored.length === 1 ? [] : stored));
   return reports.map((report) => ({
     ...report,
-    problems: [...(problemsByFile.get(report.file) ?? []).map(({ file: _, ...problem }) => problem), ...report.problems],
+    problems: [
+      ...(problemsByFile.get(report.file) ?? []).map(({ file: _, ...problem }) => problem),
+      ...report.problems,
+    ],
     ...(sums.length > 0 && { sums }),
   }));
 }

@@ -4,7 +4,10 @@ import { LedgerholdError } from '../../../core/errors.ts';
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };
 
 /** Resolves each stored value of the credentials, such as a secret reference, with `read`. */
-export const readAuth = async <Kept>(auth: NodeAuth<Kept>, read: (stored: Kept) => Promise<string>): Promise<NodeAuth> =>
+export const readAuth = async <Kept>(
+  auth: NodeAuth<Kept>,
+  read: (stored: Kept) => Promise<string>,
+): Promise<NodeAuth> =>
   'bearer' in auth
     ? { bearer: await read(auth.bearer) }
     : { user: await read(auth.user), password: await read(auth.password) };
@@ -53,7 +56,8 @@ export function toRpcEndpoint({ name, url, auth }: RpcAddress): RpcEndpoint {
   const problem = findAddressProblem(url);
   if (problem !== undefined) throw new NodeAddressInvalid(name, problem);
   const [, scheme = '', userInfo, rest = ''] = /^(https?:\/\/)(?:([^/?#]*)@)?(.*)$/is.exec(url) ?? [];
-  if (userInfo === undefined) return { name, url, ...(auth && { authorization: buildAuthorizationHeader(name, auth) }) };
+  if (userInfo === undefined)
+    return { name, url, ...(auth && { authorization: buildAuthorizationHeader(name, auth) }) };
   if (auth !== undefined)
     throw new NodeAddressInvalid(name, 'it has user and password, and there is also `auth`: remove one of them');
   const [user = '', ...password] = userInfo.split(':');

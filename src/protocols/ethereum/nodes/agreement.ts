@@ -97,7 +97,8 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
   const needed = rule === 'all' ? validators.length : rule;
   const excluded = new Map<string, Answer>(await findExcludedValidators(props));
   const last = new Map<string, Answer>(excluded);
-  let [rounds, refused] = [1, Number.POSITIVE_INFINITY];
+  let rounds = 1;
+  let refused = Number.POSITIVE_INFINITY;
   return {
     async queryBlock(number) {
       rounds += 1;

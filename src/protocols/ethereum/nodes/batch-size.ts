@@ -14,9 +14,13 @@ export const MAX_BATCH_ITEMS = 100;
 export const TARGET_RESPONSE_BYTES = 1 << 20;
 
 export function createBatchSizer(budget = TARGET_RESPONSE_BYTES): BatchSizer {
-  let [limit, perItem, everRefused] = [INITIAL_ITEMS, 0, false];
+  let limit = INITIAL_ITEMS;
+  let perItem = 0;
+  let everRefused = false;
   /** The last rejected size, and the number of responses before it is retried, which doubles on each rejection. */
-  let [refusedAt, retryAfter, responses] = [Number.POSITIVE_INFINITY, 1, 0];
+  let refusedAt = Number.POSITIVE_INFINITY;
+  let retryAfter = 1;
+  let responses = 0;
   return {
     next: () => Math.max(1, Math.min(limit, perItem === 0 ? limit : Math.floor(budget / perItem))),
     recordSuccess(items, bytes) {

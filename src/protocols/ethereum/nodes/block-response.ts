@@ -3,9 +3,9 @@ import { createBlockRebuilder } from '../blocks/json-block.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { createBlockLayout, readLayout } from '../blocks/layout.ts';
 import { findItemEnd } from '../blocks/rlp.ts';
-import { type BlockMethod, toHexQuantity, isBlockNotFound, isPruned } from '../clients.ts';
+import { type BlockMethod, isBlockNotFound, isPruned, toHexQuantity } from '../clients.ts';
 import { RlpInvalid } from '../errors.ts';
-import { type NodeConnection, callAll } from './calls.ts';
+import { callAll, type NodeConnection } from './calls.ts';
 import { AnswerUnreadable, HistoryPruned, NodeRefused, OtherBlock } from './errors.ts';
 
 /** Extracts a block's RLP from an RPC response. Undefined if the node does not have the block. */
@@ -44,7 +44,8 @@ export function createBlockReader(node: NodeConnection, blockMethod: BlockMethod
     }
     const { result } = outcome;
     if (result === null) return undefined;
-    if (blockMethod.gives === 'json') return requireBlockNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
+    if (blockMethod.gives === 'json')
+      return requireBlockNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
     const digits = typeof result === 'string' ? result.replace(/^0x/, '') : undefined;
     if (digits === '') return undefined;
     return requireBlockNumber(number, decodeBlockHex(node, blockMethod, number, digits));
@@ -52,7 +53,12 @@ export function createBlockReader(node: NodeConnection, blockMethod: BlockMethod
 }
 
 /** `Buffer.from` stops at the first invalid digit without an error. */
-function decodeBlockHex(node: NodeConnection, blockMethod: BlockMethod, number: number, digits: string | undefined): Uint8Array {
+function decodeBlockHex(
+  node: NodeConnection,
+  blockMethod: BlockMethod,
+  number: number,
+  digits: string | undefined,
+): Uint8Array {
   const bytes = digits === undefined || digits.length % 2 !== 0 ? undefined : Buffer.from(digits, 'hex');
   if (bytes !== undefined && digits !== undefined && bytes.length * 2 === digits.length) return bytes;
   throw new AnswerUnreadable(node.name, blockMethod.name, `something for block ${number} that is not hexadecimal`);

@@ -1,7 +1,7 @@
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
 import { type RetryTiming, withRetry } from '../../retry.ts';
-import { toHexQuantity, isRateLimited, isFinalityUnsupported, isBlockNotFound } from '../clients.ts';
+import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
 import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 
 /** A node to call. `name` is its name in the config. */
@@ -27,7 +27,11 @@ export async function callAll(
   return [...first, ...(await callAll(node, calls.slice(half), signal))];
 }
 
-async function sendBatch({ name, rpc }: NodeConnection, calls: readonly RpcCall[], signal: AbortSignal): Promise<RpcBatch> {
+async function sendBatch(
+  { name, rpc }: NodeConnection,
+  calls: readonly RpcCall[],
+  signal: AbortSignal,
+): Promise<RpcBatch> {
   const batch = await rpc(calls, signal);
   if (batch.kind === 'answers') assertNotRateLimited(name, batch.outcomes);
   return batch;
@@ -66,7 +70,8 @@ const INTERNAL_ERROR = -32603;
 export async function fetchFinalizedNumber(node: NodeConnection, signal: AbortSignal): Promise<number | undefined> {
   const queryTag = (tag: string) => callOne(node, { method: BY_NUMBER, params: [tag, false] }, signal);
   let outcome = await queryTag('finalized');
-  const isUnclear = 'error' in outcome && outcome.error.code === INTERNAL_ERROR && !isFinalityUnsupported(outcome.error);
+  const isUnclear =
+    'error' in outcome && outcome.error.code === INTERNAL_ERROR && !isFinalityUnsupported(outcome.error);
   // An internal error is either transient or caused by the unknown tag. It is the tag if `latest` works and the
   // error repeats.
   if (isUnclear && 'result' in (await queryTag('latest'))) {

@@ -3,9 +3,16 @@ import type { Http } from '../../../io/http.ts';
 import { createJsonRpcClient, type RpcOutcome } from '../../../io/json-rpc.ts';
 import type { RetryTiming } from '../../retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
-import { type BlockMethod, type Client, parseClientVersion, isPruned, isTooLarge, getBlockMethods } from '../clients.ts';
+import {
+  type BlockMethod,
+  type Client,
+  getBlockMethods,
+  isPruned,
+  isTooLarge,
+  parseClientVersion,
+} from '../clients.ts';
 import { createBlockReader } from './block-response.ts';
-import { type NodeConnection, callOne, fetchFinalizedNumber, fetchBlockHashes, fetchHeadNumber } from './calls.ts';
+import { callOne, fetchBlockHashes, fetchFinalizedNumber, fetchHeadNumber, type NodeConnection } from './calls.ts';
 import { type BlockSource, streamBlocksInOrder } from './raw-blocks.ts';
 
 /**
@@ -71,7 +78,8 @@ async function openBlockSource(
   signal: AbortSignal,
 ): Promise<BlockSource> {
   const version = await tryCall(() => callOne(node, { method: 'web3_clientVersion', params: [] }, signal));
-  const versionText = version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
+  const versionText =
+    version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
   const reported = parseClientVersion(versionText);
   const { client, name, warn } = settings;
   if (reported !== undefined && reported !== client) warn?.(`${name} is ${reported}, but the config says ${client}`);

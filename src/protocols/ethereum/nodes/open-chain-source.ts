@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
 import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
 import { normalizeServerUrl } from '../../../core/normalize-url.ts';
+import type { Clock } from '../../../core/ports.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { allowOrigins, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import type { Client } from '../clients.ts';
-import { toRpcEndpoint, type RpcAddress, type RpcEndpoint } from './address.ts';
-import { findAgreedBlock, fetchExportableHeight, queryValidators, readHeads } from './agreement.ts';
+import { type RpcAddress, type RpcEndpoint, toRpcEndpoint } from './address.ts';
+import { fetchExportableHeight, findAgreedBlock, queryValidators, readHeads } from './agreement.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from './chain-node.ts';
 import type { ChainSource } from './chain-source.ts';
 
@@ -34,7 +34,8 @@ export async function openChainNodes(
   const endpoints = (await deduplicateValidators(validators, warn, resolve)).map(toRpcEndpoint);
   const outbound = allowOrigins([toRpcEndpoint(monitor), ...endpoints].map(({ url }) => url));
   const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
-  const openNode = (endpoint: RpcEndpoint) => withUnavailableErrors(openChainNode({ ...endpoint, ...systemRetryTiming, client, http, warn }));
+  const openNode = (endpoint: RpcEndpoint) =>
+    withUnavailableErrors(openChainNode({ ...endpoint, ...systemRetryTiming, client, http, warn }));
   return { monitor: openNode(toRpcEndpoint(monitor)), validators: endpoints.map(openNode) };
 }
 
@@ -83,7 +84,10 @@ export async function openChainSource(
   const { client, agreement, confirmations, blocksPerFile, compression } = addresses;
   const nodes = await openChainNodes(addresses, warn);
   return {
-    ...{ client, monitor: nodes.monitor, blocksPerFile, compression },
+    client,
+    monitor: nodes.monitor,
+    blocksPerFile,
+    compression,
     height: (signal) => fetchExportableHeight(nodes.monitor, confirmations, signal),
     agree: (lowest, highest, signal) =>
       findAgreedBlock(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),

@@ -4,7 +4,7 @@ import { withRetry } from '../../retry.ts';
 import { type BlockMethod, isTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';
 import type { ReadBlock } from './block-response.ts';
-import { type NodeConnection, fetchHeadNumber, assertNotRateLimited } from './calls.ts';
+import { assertNotRateLimited, fetchHeadNumber, type NodeConnection } from './calls.ts';
 import { BlockMissing, NodeRefused, NodeWentBackwards } from './errors.ts';
 
 /** More concurrent requests were no faster, and each one needs memory. */
@@ -92,7 +92,8 @@ async function fetchBatch(
   const batch = await node.rpc(requested.map(way.call), signal);
   if (batch.kind === 'too much') return size.recordRejection(requested.length);
   assertNotRateLimited(node.name, batch.outcomes);
-  let [receivedCount, tooLarge] = [0, false];
+  let receivedCount = 0;
+  let tooLarge = false;
   for (const [at, number] of requested.entries()) {
     const outcome = batch.outcomes[at];
     const over = outcome !== undefined && 'error' in outcome && isTooLarge(outcome.error);

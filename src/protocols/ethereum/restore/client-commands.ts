@@ -52,16 +52,21 @@ export interface ClientCommands {
 const buildGethArgv = ({ binary, datadir, args }: ClientPaths): string[] => [binary, ...args, '--datadir', datadir];
 
 const buildGethIsolationArgs = ({ rpc, config, mode }: Isolation): string[] => [
-  ...['--config', config, '--nodiscover', '--maxpeers', '0', '--nat', 'none', '--ipcdisable'],
-  ...[
-    '--http',
-    '--http.addr',
-    '127.0.0.1',
-    '--http.port',
-    String(rpc),
-    '--http.api',
-    mode === 'import' ? 'eth,web3,admin,istanbul' : 'eth,web3',
-  ],
+  '--config',
+  config,
+  '--nodiscover',
+  '--maxpeers',
+  '0',
+  '--nat',
+  'none',
+  '--ipcdisable',
+  '--http',
+  '--http.addr',
+  '127.0.0.1',
+  '--http.port',
+  String(rpc),
+  '--http.api',
+  mode === 'import' ? 'eth,web3,admin,istanbul' : 'eth,web3',
 ];
 
 /** Any valid public key will do: this is the generator of secp256k1. */
@@ -74,21 +79,36 @@ const NO_SERVER_KEY =
  * (`cmd/geth/config.go`).
  */
 const listRaftOptions = ({ spare, work }: Isolation): string[] => [
-  ...['--raft', '--raftjoinexisting', '1', '--raftlogdir', work, '--qlight.client'],
-  ...['--qlight.client.serverNode', `enode://${NO_SERVER_KEY}@127.0.0.1:${spare}`],
-  ...['--qlight.client.serverNodeRPC', `http://127.0.0.1:${spare}`],
+  '--raft',
+  '--raftjoinexisting',
+  '1',
+  '--raftlogdir',
+  work,
+  '--qlight.client',
+  '--qlight.client.serverNode',
+  `enode://${NO_SERVER_KEY}@127.0.0.1:${spare}`,
+  '--qlight.client.serverNodeRPC',
+  `http://127.0.0.1:${spare}`,
 ];
 
 /** `--port` listens on every address; only the config file can restrict P2P to loopback. */
 const LOOPBACK_P2P_CONFIG = '[Node.P2P]\nListenAddr = "127.0.0.1:0"\n';
 
 const buildBesuArgv = ({ binary, datadir, genesis, args }: ClientPaths): string[] => [
-  ...[binary, ...args, `--data-path=${datadir}`, `--genesis-file=${genesis}`],
+  binary,
+  ...args,
+  `--data-path=${datadir}`,
+  `--genesis-file=${genesis}`,
 ];
 
 const buildBesuIsolationArgs = ({ rpc }: Isolation): string[] => [
-  ...['--p2p-enabled=false', '--discovery-enabled=false', '--rpc-http-enabled', '--rpc-http-host=127.0.0.1'],
-  ...[`--rpc-http-port=${rpc}`, '--rpc-http-api=ETH,WEB3', '--host-allowlist=localhost,127.0.0.1'],
+  '--p2p-enabled=false',
+  '--discovery-enabled=false',
+  '--rpc-http-enabled',
+  '--rpc-http-host=127.0.0.1',
+  `--rpc-http-port=${rpc}`,
+  '--rpc-http-api=ETH,WEB3',
+  '--host-allowlist=localhost,127.0.0.1',
 ];
 
 const ONE_AT_A_TIME =
@@ -98,14 +118,21 @@ const KEYS =
   'the node’s keys: nodekey (its identity, which a validator needs to seal blocks) and the keystore, which signs transactions';
 
 const geth: ClientCommands = {
-  ...{ title: 'geth', program: 'geth', reads: ['none', 'gzip'], environment: {} },
+  title: 'geth',
+  program: 'geth',
+  reads: ['none', 'gzip'],
+  environment: {},
   init: (paths) => [...buildGethArgv(paths), 'init', paths.genesis],
   importFile: (paths, file) => [...buildGethArgv(paths), 'import', file],
   isolation: LOOPBACK_P2P_CONFIG,
   nodeKey: 'geth/nodekey',
   serve: (paths, isolation) => [
-    ...[...buildGethArgv(paths), ...buildGethIsolationArgs(isolation)],
-    ...['--authrpc.addr', '127.0.0.1', '--authrpc.port', String(isolation.spare)],
+    ...buildGethArgv(paths),
+    ...buildGethIsolationArgs(isolation),
+    '--authrpc.addr',
+    '127.0.0.1',
+    '--authrpc.port',
+    String(isolation.spare),
   ],
   hazards: [
     ONE_AT_A_TIME,
@@ -145,7 +172,11 @@ const quorum: ClientCommands = {
 };
 
 const besu: ClientCommands = {
-  ...{ title: 'Besu', program: 'besu', reads: ['none'], environment: {}, init: undefined },
+  title: 'Besu',
+  program: 'besu',
+  reads: ['none'],
+  environment: {},
+  init: undefined,
   importFile: (paths, file) => [...buildBesuArgv(paths), 'blocks', 'import', '--format=RLP', `--from=${file}`],
   isolation: undefined,
   nodeKey: 'key',

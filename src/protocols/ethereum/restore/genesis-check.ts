@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Keccak } from '../blocks/keccak.ts';
-import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { createBlockLayout, FIELD, getFieldEnd, getFieldStart, readLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { computeTrieRoot } from '../blocks/trie-root.ts';
 import type { Client } from '../clients.ts';

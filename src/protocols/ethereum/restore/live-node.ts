@@ -2,8 +2,8 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { allowOrigins } from '../../../io/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
-import { toRpcEndpoint, type RpcAddress } from '../nodes/address.ts';
-import { type NodeConnection, callOne, fetchBlockHashes, fetchHeadNumber } from '../nodes/calls.ts';
+import { type RpcAddress, toRpcEndpoint } from '../nodes/address.ts';
+import { callOne, fetchBlockHashes, fetchHeadNumber, type NodeConnection } from '../nodes/calls.ts';
 import { readRules } from './rules.ts';
 
 /** A node that may or may not have survived. A call that fails rejects with a `LedgerholdError`. */

@@ -1,6 +1,6 @@
-import { createBlockSplitter } from '../blocks/splitter.ts';
 import { createBlockLayout, readLayout } from '../blocks/layout.ts';
-import { isList, readItemOffsets, getPayloadStart } from '../blocks/rlp.ts';
+import { getPayloadStart, isList, readItemOffsets } from '../blocks/rlp.ts';
+import { createBlockSplitter } from '../blocks/splitter.ts';
 import type { Client } from '../clients.ts';
 
 /** Whether a client is configured to use Tessera. `ignored`: the operator has explicitly disabled it. */
@@ -52,7 +52,8 @@ export function scanPrivateTransactions(client: Client): PrivateScanner {
 
   function scanTransaction(bytes: Uint8Array, at: number, end: number): void {
     if (!isList(bytes, at) || readItemOffsets(bytes, at, end, fields) !== TRANSACTION.fields) return;
-    const readField = (field: number) => bytes.subarray(getPayloadStart(bytes, fields[field] ?? end), fields[field + 1]);
+    const readField = (field: number) =>
+      bytes.subarray(getPayloadStart(bytes, fields[field] ?? end), fields[field + 1]);
     const v = readField(TRANSACTION.v);
     const to = readField(TRANSACTION.to);
     const isMarked = client === 'quorum' && v.length === 1 && PRIVATE_V.includes(v[0] ?? 0);

@@ -31,7 +31,10 @@ export function listStartSteps(input: StartInput): StartSteps {
     createInstruction('With Raft, instead', 'the genesis names no consensus'),
     ...raft[part],
   ];
-  return { join: listAlternatives('join'), network: [buildFindHighestStep(input), ...listAlternatives('network'), LATE_NODE_STEP] };
+  return {
+    join: listAlternatives('join'),
+    network: [buildFindHighestStep(input), ...listAlternatives('network'), LATE_NODE_STEP],
+  };
 }
 
 /** Undefined if no node is known to be ahead of the backup. */
@@ -64,7 +67,9 @@ function listSealingSteps(input: StartInput): StartSteps {
     shown === undefined ? 'the newest block of the highest survivor' : `at least block ${Math.max(shown, input.head)}`;
   const off = canHoldBack ? ', without --mine' : '';
   const reload =
-    input.client === 'quorum' && findValidatorSource(input.genesis) !== undefined ? [buildReloadValidatorsStep(input)] : [];
+    input.client === 'quorum' && findValidatorSource(input.genesis) !== undefined
+      ? [buildReloadValidatorsStep(input)]
+      : [];
   return {
     join: [
       createInstruction(

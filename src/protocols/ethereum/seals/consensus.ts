@@ -50,8 +50,13 @@ const Engine = Selection.extend({
 const Transition = Selection.extend({ block: Count, '2fplus1enabled': z.boolean().nullish() });
 const Transitions = z.array(Transition);
 const Config = z.looseObject({
-  ...{ clique: Engine.nullish(), istanbul: Engine.nullish(), ibft: Engine.nullish(), ibft2: Engine.nullish() },
-  ...{ qbft: Engine.nullish(), isquorum: z.boolean().nullish(), terminaltotaldifficulty: z.unknown().optional() },
+  clique: Engine.nullish(),
+  istanbul: Engine.nullish(),
+  ibft: Engine.nullish(),
+  ibft2: Engine.nullish(),
+  qbft: Engine.nullish(),
+  isquorum: z.boolean().nullish(),
+  terminaltotaldifficulty: z.unknown().optional(),
   // GoQuorum has one list, Besu one for each engine.
   transitions: z.union([Transitions, z.record(z.string(), z.unknown())]).nullish(),
 });
@@ -101,10 +106,24 @@ export function parseConsensus(genesis: unknown): Consensus | undefined {
 /** Reads the validators from a genesis file's extraData, by wrapping it in a dummy block header. */
 function readGenesisValidators({ extradata }: z.infer<typeof Genesis>, clique: boolean): readonly string[] {
   const extra = Buffer.from(extradata.replace(/^0x/i, ''), 'hex');
-  const [none, word] = [new Uint8Array(0), new Uint8Array(32)];
+  const none = new Uint8Array(0);
+  const word = new Uint8Array(32);
   const header = encodeRlp([
-    ...[word, word, new Uint8Array(20), word, word, word, new Uint8Array(256)],
-    ...[none, none, none, none, none, extra, ISTANBUL_MIX, new Uint8Array(8)],
+    word,
+    word,
+    new Uint8Array(20),
+    word,
+    word,
+    word,
+    new Uint8Array(256),
+    none,
+    none,
+    none,
+    none,
+    none,
+    extra,
+    ISTANBUL_MIX,
+    new Uint8Array(8),
   ]);
   const layout = createBlockLayout();
   readHeader(header, 0, header.length, layout);
@@ -117,7 +136,8 @@ const STUB_TOOLS = { keccak: () => new Uint8Array(32), recoverSigner: () => unde
 const readEpochLength = (engine: z.infer<typeof Engine> | null | undefined): number =>
   (engine?.epochlength ?? 0) || (engine?.epoch ?? 0) || EPOCH;
 
-const compareByBlock = (one: { readonly block: number }, other: { readonly block: number }): number => one.block - other.block;
+const compareByBlock = (one: { readonly block: number }, other: { readonly block: number }): number =>
+  one.block - other.block;
 
 /** Besu has one transition list per engine. Each applies only while its engine is active, and cannot set the epoch. */
 function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, qbftFrom: number) {
@@ -143,7 +163,10 @@ function lowercaseKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(lowercaseKeys);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, each]) => [name.toLowerCase(), name === 'alloc' ? undefined : lowercaseKeys(each)]),
+    Object.entries(value).map(([name, each]) => [
+      name.toLowerCase(),
+      name === 'alloc' ? undefined : lowercaseKeys(each),
+    ]),
   );
 }
 

@@ -1,16 +1,16 @@
 import { replaceHeaderExtraData } from '../blocks/hash.ts';
 import {
+  EMPTY_BYTES,
   EMPTY_LIST,
   type ExtraDataLayout,
   type ExtraDataParts,
-  parseExtraData,
   isIstanbul,
-  EMPTY_BYTES,
+  parseExtraData,
   VANITY_BYTES,
 } from '../blocks/hash-rules.ts';
-import { toHex, type Keccak } from '../blocks/keccak.ts';
-import { type BlockLayout, FIELD, getFieldStart, getFieldEnd } from '../blocks/layout.ts';
-import { isList, readItemOffsets, getPayloadStart } from '../blocks/rlp.ts';
+import { type Keccak, toHex } from '../blocks/keccak.ts';
+import { type BlockLayout, FIELD, getFieldEnd, getFieldStart } from '../blocks/layout.ts';
+import { getPayloadStart, isList, readItemOffsets } from '../blocks/rlp.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { RlpInvalid } from '../errors.ts';
 import type { SealProtocol, Vote } from './spans.ts';
@@ -44,11 +44,17 @@ export function readSeals(bytes: Uint8Array, layout: BlockLayout, clique: boolea
   if (clique) return readCliqueSeals(bytes, layout, tools);
   const form = isIstanbul(bytes, layout) ? parseExtraData(bytes, layout) : undefined;
   if (form === undefined) return NONE;
-  return form.items.length === 4 ? readLegacyIbftSeals(bytes, layout, form, tools) : readBftSeals(bytes, layout, form, tools);
+  return form.items.length === 4
+    ? readLegacyIbftSeals(bytes, layout, form, tools)
+    : readBftSeals(bytes, layout, form, tools);
 }
 
 /** Extra data: vanity, in checkpoints the signers, and the seal of one signer over everything before it. */
-function readCliqueSeals(bytes: Uint8Array, layout: BlockLayout, { keccak, recoverSigner: signerOf }: SealTools): BlockSeals {
+function readCliqueSeals(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  { keccak, recoverSigner: signerOf }: SealTools,
+): BlockSeals {
   const start = getFieldStart(bytes, layout, FIELD.extraData);
   const end = getFieldEnd(layout, FIELD.extraData);
   const listedBytes = end - start - VANITY_BYTES - SEAL_BYTES;
@@ -65,7 +71,12 @@ function readCliqueSeals(bytes: Uint8Array, layout: BlockLayout, { keccak, recov
 }
 
 /** Legacy IBFT: the proposer seals the header without seals; the others seal the block's hash and the byte 2. */
-function readLegacyIbftSeals(bytes: Uint8Array, layout: BlockLayout, { items }: ExtraDataLayout, tools: SealTools): BlockSeals {
+function readLegacyIbftSeals(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  { items }: ExtraDataLayout,
+  tools: SealTools,
+): BlockSeals {
   const { keccak, recoverSigner: signerOf } = tools;
   const [first = 0, sealAt = 0, sealsAt = 0, end = 0] = items;
   const listed = readAddressList(bytes, first, sealAt);
@@ -84,7 +95,12 @@ const NO_SEALS = Uint8Array.of(0x80, 0xc0);
 const COMMIT = Uint8Array.of(2);
 
 /** QBFT and IBFT 2.0: all seal the header with its round and without the seals. The proposer is the coinbase. */
-function readBftSeals(bytes: Uint8Array, layout: BlockLayout, { items }: ExtraDataLayout, tools: SealTools): BlockSeals {
+function readBftSeals(
+  bytes: Uint8Array,
+  layout: BlockLayout,
+  { items }: ExtraDataLayout,
+  tools: SealTools,
+): BlockSeals {
   const { keccak, recoverSigner: signerOf } = tools;
   const [first = 0, listAt = 0, voteAt = 0, roundAt = 0, sealsAt = 0, end = 0] = items;
   const round = getPayload(bytes, roundAt, sealsAt);
@@ -123,7 +139,8 @@ function readBftSeals(bytes: Uint8Array, layout: BlockLayout, { items }: ExtraDa
 /** Rounds to try if no seal matches the header's round, to explain the mismatch. Later rounds are rare. */
 const ROUNDS = Array.from({ length: 10 }, (_, round) => round);
 
-const getPayload = (bytes: Uint8Array, at: number, end: number): Uint8Array => bytes.subarray(getPayloadStart(bytes, at), end);
+const getPayload = (bytes: Uint8Array, at: number, end: number): Uint8Array =>
+  bytes.subarray(getPayloadStart(bytes, at), end);
 
 /** The strings in the list at `at`. Throws `RlpInvalid` if one of them is a list. */
 function readStringList(bytes: Uint8Array, at: number, end: number): Uint8Array[] {
@@ -136,7 +153,8 @@ function readStringList(bytes: Uint8Array, at: number, end: number): Uint8Array[
   });
 }
 
-const readAddressList = (bytes: Uint8Array, at: number, end: number): string[] => readStringList(bytes, at, end).map(toHex);
+const readAddressList = (bytes: Uint8Array, at: number, end: number): string[] =>
+  readStringList(bytes, at, end).map(toHex);
 const readSealList = readStringList;
 
 const readAddressField = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>

@@ -2,8 +2,8 @@ import type { Keccak } from '../blocks/keccak.ts';
 import type { SealCheck } from '../export-range.ts';
 import type { Consensus } from './consensus.ts';
 import { toSealError } from './errors.ts';
+import { createSealReaderFactory, type SealReader } from './seal-reader.ts';
 import { verifySeals } from './verify-seals.ts';
-import { type SealReader, createSealReaderFactory } from './seal-reader.ts';
 
 /**
  * The checks are for block ranges whose last hash is known. They accept blocks whose validators are unknown, such as

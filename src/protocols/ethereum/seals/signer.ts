@@ -1,5 +1,5 @@
-import { toHex, type Keccak } from '../blocks/keccak.ts';
-import { SEAL_BYTES, type RecoverSigner } from './read-seals.ts';
+import { type Keccak, toHex } from '../blocks/keccak.ts';
+import { type RecoverSigner, SEAL_BYTES } from './read-seals.ts';
 import type { RecoverKey } from './recover-key.ts';
 
 export const createSignerRecovery =

@@ -1,5 +1,5 @@
-import { splitBlocks } from '../blocks/split-blocks.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
+import { splitBlocks } from '../blocks/split-blocks.ts';
 import type { ChainProblem } from '../report.ts';
 import { findGenesisDifferences } from '../restore/genesis-check.ts';
 import { OtherGenesis } from './errors.ts';

@@ -3,7 +3,7 @@ import type { ChainFileReport, ChainProblem } from '../report.ts';
 import { type Consensus, computeQuorum, startsEpoch } from './consensus.ts';
 import { SealsWrong, ValidatorsUnknown, ValidatorsWrong } from './errors.ts';
 import type { SealGroup, SealProtocol, SealSpan } from './spans.ts';
-import { type ValidatorSet, createValidatorSet } from './validators.ts';
+import { createValidatorSet, type ValidatorSet } from './validators.ts';
 
 /** Consecutive blocks with the same validators. */
 export interface CommittedRange {
@@ -102,10 +102,16 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
     if (protocol !== 'clique' && listed.length === 0) {
       // With contract-selected validators, block 0 lists none, and the contract applies from block 1 at the earliest.
       if (first === 0) return [];
-      return reportUnknownValidators(first, 'its header lists no validators, and the genesis names no contract for them at this block');
+      return reportUnknownValidators(
+        first,
+        'its header lists no validators, and the genesis names no contract for them at this block',
+      );
     }
     if (validators === undefined) {
-      return reportUnknownValidators(first, 'the validators of this block follow from earlier blocks, which are not in these files');
+      return reportUnknownValidators(
+        first,
+        'the validators of this block follow from earlier blocks, which are not in these files',
+      );
     }
     reportedUnknown = false;
     if (startsEpoch(consensus, first)) votesMissing = false;
@@ -119,8 +125,11 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
   function findIgnoredValidatorSets({ first, last, protocol, listed, byContract }: SealSpan): ChainProblem[] {
     if (protocol === 'clique' || byContract) return [];
     return consensus.sets.flatMap(({ block, validators: given }) => {
-      if (block + 1 < first || block + 1 > last || appliedSets.has(block) || isSameSet(listed, new Set(given))) return [];
-      return [toBlockProblem(block + 1, new ValidatorsUnknown('the genesis sets other validators than its header lists'))];
+      if (block + 1 < first || block + 1 > last || appliedSets.has(block) || isSameSet(listed, new Set(given)))
+        return [];
+      return [
+        toBlockProblem(block + 1, new ValidatorsUnknown('the genesis sets other validators than its header lists')),
+      ];
     });
   }
 
@@ -181,7 +190,8 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
       recordRange(span);
       for (const group of groups) {
         const text = findGroupProblem(group, span);
-        if (text !== undefined) problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeOtherBlocks(group)}`)));
+        if (text !== undefined)
+          problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeOtherBlocks(group)}`)));
       }
       for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
       // Only a span's last block has a vote, so the epoch reset comes before that vote.
@@ -199,7 +209,9 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
 }
 
 const toBlockProblem = (block: number, { name, message }: LedgerholdError): ChainProblem => ({
-  ...{ error: name, text: message, block },
+  error: name,
+  text: message,
+  block,
 });
 
 const describeOtherBlocks = ({ blocks, last, isMixed }: SealGroup): string =>
@@ -209,7 +221,9 @@ function findUnsealedProblems(number: number, { engine, merges }: Consensus): Ch
   if (engine === 'none') return [];
   if (merges)
     return [toBlockProblem(number, new ValidatorsUnknown('it has no seal: the chain may use proof of stake here'))];
-  return [toBlockProblem(number, new SealsWrong('it has no seals, but the genesis says that validators seal each block'))];
+  return [
+    toBlockProblem(number, new SealsWrong('it has no seals, but the genesis says that validators seal each block')),
+  ];
 }
 
 /** Describes the most informative problem with a block's BFT seals. Undefined if the seals are valid. */

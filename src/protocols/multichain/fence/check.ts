@@ -6,7 +6,7 @@ import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { findMissingSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts';
 import { listAddresses } from '../wallet.ts';
-import { readHandshakeAddresses, buildOtherNodeConfig, formatStandbyName, readNodeState } from './other-nodes.ts';
+import { buildOtherNodeConfig, formatStandbyName, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import {
   adviseBeforePause,
   adviseCatchUp,

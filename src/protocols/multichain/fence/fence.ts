@@ -6,11 +6,17 @@ import { RpcRefused } from '../../../io/json-rpc-errors.ts';
 import type { Fence } from '../../fence.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { WrongChainName } from '../errors.ts';
-import { type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { queryAddresses, listAddresses } from '../wallet.ts';
+import { listAddresses, queryAddresses } from '../wallet.ts';
 import { listKeyHolders } from './holders.ts';
-import { type Handshakes, readHandshakeAddresses, buildOtherNodeConfig, formatStandbyName, readNodeState } from './other-nodes.ts';
+import {
+  buildOtherNodeConfig,
+  formatStandbyName,
+  type Handshakes,
+  readHandshakeAddresses,
+  readNodeState,
+} from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
 /** One piece of evidence about a node that has the keys. `silenced`: the node runs, but is paused and may not send. */
@@ -32,11 +38,19 @@ export const multichainFence: Fence<MultiChainNode> = {
     const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
     const own = await readHandshakeAddresses(rpc);
     const oldNodeObservation = await inspectOldNode(node, old, { rpc, own }, ports);
-    const others = [...(await inspectEarlierRestoreTarget(node, old, rpc, ports)), ...(await inspectStandby(node, ports))];
+    const others = [
+      ...(await inspectEarlierRestoreTarget(node, old, rpc, ports)),
+      ...(await inspectStandby(node, ports)),
+    ];
     // Skip the peers: they may still be connected to a node that is paused and may not send.
     if (oldNodeObservation.state === 'silenced') return combineObservations([oldNodeObservation, ...others]);
     const peers = await queryPeersAboutOldNode(node, old, own, ports);
-    return combineObservations([oldNodeObservation, checkOldNodeConnection(old, 'the new node', 0, own), ...peers, ...others]);
+    return combineObservations([
+      oldNodeObservation,
+      checkOldNodeConnection(old, 'the new node', 0, own),
+      ...peers,
+      ...others,
+    ]);
   },
   inspectBeforeStart: async (node, old, ports) => {
     const named = [node, node.replaces, node.standby].filter((each) => each !== undefined);
@@ -45,7 +59,9 @@ export const multichainFence: Fence<MultiChainNode> = {
     return combineObservations([
       ...(await Promise.all([...holders.values()].map((each) => inspectKeyHolder(node, each, old, ports)))),
       ...(await Promise.all(
-        unnamed.map((at) => probeUnconfiguredNode(at, `${at} may have the keys, and the config does not name it`, ports)),
+        unnamed.map((at) =>
+          probeUnconfiguredNode(at, `${at} may have the keys, and the config does not name it`, ports),
+        ),
       )),
       ...(await queryPeersAboutOldNode(node, old, { identity: '', peers: [] }, ports)),
     ]);
@@ -74,7 +90,9 @@ async function inspectStandby(node: MultiChainNode, ports: NodePorts): Promise<O
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   const name = formatStandbyName(node);
   try {
-    const { isPaused } = await readNodeState(await createWalletRpc(buildOtherNodeConfig(node, name, node.standby), ports, RPC_TIMEOUT_MS));
+    const { isPaused } = await readNodeState(
+      await createWalletRpc(buildOtherNodeConfig(node, name, node.standby), ports, RPC_TIMEOUT_MS),
+    );
     return [
       isPaused ? { state: 'silenced', text: `${name} is paused` } : { state: 'active', text: `${name} is not paused` },
     ];
@@ -85,7 +103,12 @@ async function inspectStandby(node: MultiChainNode, ports: NodePorts): Promise<O
 }
 
 /** `own` holds the handshakes of the new node, which may use the same address as the old one. */
-async function queryPeersAboutOldNode(node: MultiChainNode, old: OldNode, own: Handshakes, ports: NodePorts): Promise<Observation[]> {
+async function queryPeersAboutOldNode(
+  node: MultiChainNode,
+  old: OldNode,
+  own: Handshakes,
+  ports: NodePorts,
+): Promise<Observation[]> {
   if (node.peers === undefined) {
     return [{ state: 'unknown', text: 'no `peers` in the config can say whether the old node is still connected' }];
   }
@@ -93,8 +116,11 @@ async function queryPeersAboutOldNode(node: MultiChainNode, old: OldNode, own: H
     node.peers.map(async (peer): Promise<Observation> => {
       const name = `the peer at ${peer.rpc}`;
       try {
-        const handshakes = await readHandshakeAddresses(await createWalletRpc(buildOtherNodeConfig(node, name, peer), ports, RPC_TIMEOUT_MS));
-        const links = own.identity === old.identity ? own.peers.filter((each) => each === handshakes.identity).length : 0;
+        const handshakes = await readHandshakeAddresses(
+          await createWalletRpc(buildOtherNodeConfig(node, name, peer), ports, RPC_TIMEOUT_MS),
+        );
+        const links =
+          own.identity === old.identity ? own.peers.filter((each) => each === handshakes.identity).length : 0;
         return checkOldNodeConnection(old, name, links, handshakes);
       } catch (error) {
         if (isUnreachableError(error)) return { state: 'unknown', text: `${name} does not answer` };
@@ -115,9 +141,13 @@ function checkOldNodeConnection({ identity }: OldNode, who: string, links: numbe
 }
 
 /** Applies when, for example, a node of another chain has taken over the old node's port. */
-const describeOtherChainNode = (at: string): Observation => ({ state: 'gone', text: `the node at ${at} runs another chain` });
+const describeOtherChainNode = (at: string): Observation => ({
+  state: 'gone',
+  text: `the node at ${at} runs another chain`,
+});
 
-const isUnreachableError = (error: unknown): boolean => error instanceof HostUnreachable || error instanceof RequestTimedOut;
+const isUnreachableError = (error: unknown): boolean =>
+  error instanceof HostUnreachable || error instanceof RequestTimedOut;
 
 /**
  * Inspects the node that received the keys in an earlier restore. That node has its own handshake address, so the peers
@@ -141,9 +171,18 @@ async function inspectEarlierRestoreTarget(
 }
 
 /** Checks whether a node in the config is running with the old node's key. */
-async function inspectKeyHolder(node: MultiChainNode, holder: OtherNode, old: OldNode, ports: NodePorts): Promise<Observation> {
+async function inspectKeyHolder(
+  node: MultiChainNode,
+  holder: OtherNode,
+  old: OldNode,
+  ports: NodePorts,
+): Promise<Observation> {
   const { rpc: at } = holder;
-  const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, `the node at ${at}`, holder), ports, RPC_TIMEOUT_MS);
+  const otherRpc = await createWalletRpc(
+    buildOtherNodeConfig(node, `the node at ${at}`, holder),
+    ports,
+    RPC_TIMEOUT_MS,
+  );
   try {
     // Probe once, without retries: the node is expected to be gone.
     await otherRpc.callOnce('getinfo', []);
@@ -249,7 +288,12 @@ const SEND_PERMISSIONS = new Set(['send', 'issue', 'create', 'admin', 'activate'
 const Parameters = z.looseObject({ 'anyone-can-send': z.boolean().default(false) });
 
 /** Reads the permissions from the new node, because the old one may not have seen a revocation. */
-async function checkOldNodeCanSend(node: MultiChainNode, old: OldNode, otherRpc: WalletRpc, rpc: WalletRpc): Promise<Observation> {
+async function checkOldNodeCanSend(
+  node: MultiChainNode,
+  old: OldNode,
+  otherRpc: WalletRpc,
+  rpc: WalletRpc,
+): Promise<Observation> {
   const { isPaused } = await readNodeState(otherRpc);
   const listed = await listAddresses(otherRpc);
   if (listed.get(old.identity)?.ismine !== true) {

@@ -11,7 +11,9 @@ const RPC_TIMEOUT_MS = 5_000;
 /** Reads the state of the node and of its standby. Returns nothing if there is no separate standby. */
 export async function listKeyHolders(node: MultiChainNode, ports: NodePorts): Promise<readonly Holder[]> {
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
-  return await Promise.all([node, buildOtherNodeConfig(node, node.name, node.standby)].map((each) => readHolderState(each, ports)));
+  return await Promise.all(
+    [node, buildOtherNodeConfig(node, node.name, node.standby)].map((each) => readHolderState(each, ports)),
+  );
 }
 
 async function readHolderState(node: MultiChainNode, ports: NodePorts): Promise<Holder> {

@@ -7,7 +7,9 @@ import type { OtherNode } from './schema.ts';
 /** Builds the config of another node on the same blockchain. `name` is used only in messages. */
 export const buildOtherNodeConfig = (node: MultiChainNode, name: string, { rpc, auth }: OtherNode): MultiChainNode => ({
   ...node,
-  ...{ name: name as NodeName, rpc, auth },
+  name: name as NodeName,
+  rpc,
+  auth,
 });
 
 export const formatStandbyName = ({ name }: MultiChainNode): string => `the standby of ${name}`;

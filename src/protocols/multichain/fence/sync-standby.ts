@@ -7,13 +7,13 @@ import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
 import { describeClearKeys, formatRisk, type Risk } from '../health/risks.ts';
 import { importWallet, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
 import { parseMultisigScript } from '../multisig.ts';
-import { type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { addSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts';
 import { type ListedAddress, listAddresses } from '../wallet.ts';
 import { isEncrypted, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
-import { isAutoCombineEnabled, buildOtherNodeConfig, formatStandbyName, readNodeState } from './other-nodes.ts';
+import { buildOtherNodeConfig, formatStandbyName, isAutoCombineEnabled, readNodeState } from './other-nodes.ts';
 
 /** The node and its standby. */
 export interface StandbyPair {
@@ -42,7 +42,11 @@ export const syncStandby: LedgerCommand<MultiChainNode> = {
   },
 };
 
-async function syncStandbyWallet(pair: StandbyPair, format: AddressFormat, ports: LedgerCommandPorts): Promise<LedgerCommandResult> {
+async function syncStandbyWallet(
+  pair: StandbyPair,
+  format: AddressFormat,
+  ports: LedgerCommandPorts,
+): Promise<LedgerCommandResult> {
   const { node, from, to } = pair;
   const standby = formatStandbyName(node);
   await assertStandbyCaughtUp(pair, ports);
@@ -64,10 +68,16 @@ async function syncStandbyWallet(pair: StandbyPair, format: AddressFormat, ports
   return { code: 'NOT_IN_SYNC', nouns: { ...data, missing }, text: [...text, missing], ends: 'unknown' };
 }
 
-async function assertStandbyCaughtUp({ node, from, to }: StandbyPair, { signal }: LedgerCommandPorts): Promise<Comparison> {
+async function assertStandbyCaughtUp(
+  { node, from, to }: StandbyPair,
+  { signal }: LedgerCommandPorts,
+): Promise<Comparison> {
   const comparison = await compareChains(to, from, signal);
   if (comparison.state === 'level') return comparison;
-  throw new StandbyOutOfStep(describeComparison(formatStandbyName(node), node.name, comparison), adviseCatchUp(comparison));
+  throw new StandbyOutOfStep(
+    describeComparison(formatStandbyName(node), node.name, comparison),
+    adviseCatchUp(comparison),
+  );
 }
 
 export const adviseCatchUp = ({ state }: Comparison): string =>
@@ -131,7 +141,11 @@ async function copyWallet(
   let { all, missing } = await findMissingAddresses(from, to);
   for (let round = 0; round < MAX_COPY_ROUNDS; round += 1) {
     // Import even if nothing is missing: an interrupted copy may still need its rescan.
-    const { keys, others } = await importWallet(standby, to, await exportWalletEntries(node.name, from, missing, format));
+    const { keys, others } = await importWallet(
+      standby,
+      to,
+      await exportWalletEntries(node.name, from, missing, format),
+    );
     copies.keys += keys;
     copies.others += others;
     ({ all, missing } = await findMissingAddresses(from, to));
@@ -150,7 +164,8 @@ export async function findMissingAddresses(
   from: WalletRpc,
   to: WalletRpc,
 ): Promise<{ readonly all: number; readonly missing: readonly ListedAddress[] }> {
-  const [master, onStandby] = [await listAddresses(from), await listAddresses(to)];
+  const master = await listAddresses(from);
+  const onStandby = await listAddresses(to);
   const missing = [...master.values()].filter(({ address, ismine, hex }) => {
     const known = onStandby.get(address);
     return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);
@@ -159,7 +174,12 @@ export async function findMissingAddresses(
 }
 
 /** Exports only the keys of the `listed` addresses. Rejects with `KeyOfOtherAddress`. */
-async function exportWalletEntries(node: string, rpc: WalletRpc, listed: readonly ListedAddress[], format: AddressFormat): Promise<Wallet> {
+async function exportWalletEntries(
+  node: string,
+  rpc: WalletRpc,
+  listed: readonly ListedAddress[],
+  format: AddressFormat,
+): Promise<Wallet> {
   const owned = listed.filter(({ ismine, isscript }) => ismine && !isscript);
   const params = owned.map(({ address }) => [address]);
   const texts = await rpc.callBatched('dumpprivkey', params, z.string(), (key) => key);

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { type RpcNode, type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type RpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';

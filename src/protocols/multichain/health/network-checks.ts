@@ -1,8 +1,8 @@
 import type { NodePorts } from '../../fetched.ts';
 import type { NodeCheck, NodeFinding } from '../../ledger.ts';
 import { listMiners } from '../chain.ts';
-import { readHandshakeAddresses, buildOtherNodeConfig, readNodeState } from '../fence/other-nodes.ts';
-import { isNodeReachable, type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { buildOtherNodeConfig, readHandshakeAddresses, readNodeState } from '../fence/other-nodes.ts';
+import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { findOffChainStreams, joinNames, readSubscribed } from '../subscriptions.ts';
 import { listAddresses } from '../wallet.ts';
@@ -33,7 +33,11 @@ async function checkOffChainItems(node: MultiChainNode, rpc: WalletRpc, ports: N
   const others = [node.standby, ...(node.peers ?? [])].filter((other) => other !== undefined);
   for (const other of others.filter(({ rpc: at }) => at !== node.rpc)) {
     if (unreplicated.length === 0) break;
-    const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, `the node at ${other.rpc}`, other), ports, RPC_TIMEOUT_MS);
+    const otherRpc = await createWalletRpc(
+      buildOtherNodeConfig(node, `the node at ${other.rpc}`, other),
+      ports,
+      RPC_TIMEOUT_MS,
+    );
     if (!(await isNodeReachable(otherRpc))) continue;
     const { streams } = await readSubscribed(otherRpc);
     unreplicated = unreplicated.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
@@ -63,7 +67,8 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
       const remedy = `Run \`multichain-cli ${node.blockchain} resume incoming\`.`;
       findings.push({ level: 'warn', text: `${node.name} takes no blocks: \`incoming\` is paused`, remedy });
     }
-    if (ownedMiners.length > 0 && isPaused && isAlone) findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));
+    if (ownedMiners.length > 0 && isPaused && isAlone)
+      findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));
     if (ownedMiners.length > 0 && node.state !== undefined)
       findings.push({ level: 'warn', ...describeStoppedMiner(node.name) });
     return findings;

@@ -13,7 +13,7 @@ import { ChainParameters, type KeysDocument } from '../document.ts';
 import { KeysOfOtherNode, OtherChain, WalletLocked } from '../errors.ts';
 import { buildOtherNodeConfig, formatStandbyName, readNodeState } from '../fence/other-nodes.ts';
 import { describeClearKeys, describeStoppedMiner, formatRisk, type Risk } from '../health/risks.ts';
-import { isNodeReachable, type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, isLocked, readWalletInfo } from '../wallet-lock.ts';
 import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';

@@ -3,7 +3,7 @@ import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
 import { readNodeState } from '../fence/other-nodes.ts';
 import { importWallet, RESCAN_TIMEOUT_MS } from '../import.ts';
-import { type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { addSubscriptions, findOffChainStreams, joinNames, type Subscription } from '../subscriptions.ts';
 import { readBalances } from '../wallet.ts';

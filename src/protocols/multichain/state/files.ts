@@ -5,11 +5,16 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import { freeChunk } from '../../../io/chunks.ts';
 import type { ArtifactChunk } from '../../fetched.ts';
 import { StateNotReadable } from './errors.ts';
-import { isTarPathSupported, createTarPadding, TAR_END, encodeTarHeader } from './tar.ts';
+import { createTarPadding, encodeTarHeader, isTarPathSupported, TAR_END } from './tar.ts';
 
 /** Files and folders that every complete data folder of a node has. */
 export const REQUIRED_ENTRIES: readonly string[] = [
-  ...['params.dat', 'wallet.dat', 'permissions.db', 'entities.db', 'blocks', 'chainstate'],
+  'params.dat',
+  'wallet.dat',
+  'permissions.db',
+  'entities.db',
+  'blocks',
+  'chainstate',
 ];
 
 /** Files that belong to the running process and not to the node's state. They are not archived. */
@@ -47,7 +52,9 @@ export async function listArchiveChunks(
   }
   const isLarge = ({ stats }: FolderEntry) => stats.size >= SEPARATE_CHUNK_MIN_BYTES;
   return [
-    ...found.filter(isLarge).map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(folder, each) })),
+    ...found
+      .filter(isLarge)
+      .map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(folder, each) })),
     {
       bytes: () =>
         streamFinalChunk(
@@ -64,7 +71,8 @@ const getFileFingerprint = ({ path, stats: { size, ino, mtimeNs, ctimeNs } }: Fo
   [path, size, ino, mtimeNs, ctimeNs].join(' ');
 
 /** Fingerprints every entry of the folder, including runtime files, so that any change can be detected. */
-export const readFolderFingerprints = async (folder: string): Promise<string[]> => (await listEntriesRecursively(folder, '.')).map(getFileFingerprint);
+export const readFolderFingerprints = async (folder: string): Promise<string[]> =>
+  (await listEntriesRecursively(folder, '.')).map(getFileFingerprint);
 
 /** Follows symbolic links: operators move large folders to other disks. */
 async function listEntriesRecursively(folder: string, path: string): Promise<FolderEntry[]> {

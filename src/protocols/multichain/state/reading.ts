@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { ContentReader } from '../../protocol.ts';
-import { ChainParameters, buildCopiedKeysCounter, KEY_COUNT } from '../document.ts';
+import { buildCopiedKeysCounter, ChainParameters, KEY_COUNT } from '../document.ts';
 import { extractOwnedAddresses, WALLET_PATH } from './copied-wallet.ts';
 import { REQUIRED_ENTRIES } from './files.ts';
-import { TarDamaged, type TarEntry, createTarReader } from './tar.ts';
+import { createTarReader, TarDamaged, type TarEntry } from './tar.ts';
 
 /** `Artifact.content` of a stored data folder. */
 export const STATE_CONTENT = 'multichain-state-tar';
@@ -33,8 +33,13 @@ export const StateRecord = z.object({
 export type StateRecord = z.infer<typeof StateRecord>;
 
 /** The second argument lists the addresses owned by `wallet.dat`, or is undefined if that could not be parsed. */
-export const toStateReading = ({ identity, height, keys }: StateRecord, ownedAddresses: readonly string[] | undefined): Reading => ({
-  ...{ status: 'known', role: 'state', identity },
+export const toStateReading = (
+  { identity, height, keys }: StateRecord,
+  ownedAddresses: readonly string[] | undefined,
+): Reading => ({
+  status: 'known',
+  role: 'state',
+  identity,
   counters: [
     { name: 'height', unit: 'block', value: String(height), source: 'getlastblockinfo' },
     ownedAddresses === undefined

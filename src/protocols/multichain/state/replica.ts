@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
-import { isLocked, findLockHolder } from '../../../io/services/file-locks.ts';
-import type { StoppableService, NodePorts, ServicePorts } from '../../fetched.ts';
+import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { findLockHolder, isLocked } from '../../../io/services/file-locks.ts';
+import type { NodePorts, ServicePorts, StoppableService } from '../../fetched.ts';
 import { WalletDamaged } from '../errors.ts';
 import { getGate } from '../gate.ts';
-import { type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
 import { ReplicaNotHere, ReplicaNotStarted, ReplicaNotStopped, RestartLocksWallet } from './errors.ts';

@@ -4,14 +4,14 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { Block, ChainParameters, KeysDocument } from '../document.ts';
-import { type WalletRpc, createWalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { listAddresses } from '../wallet.ts';
-import { withRestartGuard } from './restart-guard.ts';
 import { readCopiedWalletAddresses } from './copied-wallet.ts';
 import { listArchiveChunks } from './files.ts';
-import { CopiedAddressFormat, RECORD_PATH, toStateReading, STATE_CONTENT, type StateRecord } from './reading.ts';
-import { assertRestartable, assertReplicaRunsLocally, createReplicaControls } from './replica.ts';
+import { CopiedAddressFormat, RECORD_PATH, STATE_CONTENT, type StateRecord, toStateReading } from './reading.ts';
+import { assertReplicaRunsLocally, assertRestartable, createReplicaControls } from './replica.ts';
+import { withRestartGuard } from './restart-guard.ts';
 import type { State } from './schema.ts';
 
 /** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
@@ -21,7 +21,9 @@ export const listStateComponents = (node: MultiChainNode): readonly Fetched[] =>
 function createStateComponent(node: MultiChainNode, state: State): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
-    ...{ component: 'state', source, onAws: { elsewhere: source } },
+    component: 'state',
+    source,
+    onAws: { elsewhere: source },
     call: `stop ${node.name} (${state.stop}), copy ${state.folder}, start it again (${state.start})`,
     halts: createReplicaControls(node, state),
     capture: (ports) => captureState(node, state, ports),
@@ -43,15 +45,22 @@ async function captureState(node: MultiChainNode, state: State, ports: LocalFetc
     const since = performance.now();
     const ownedAddresses = await readCopiedWalletAddresses(node, state.folder, parameters);
     const record: StateRecord =
-      ownedAddresses === undefined ? reported : { ...reported, keys: ownedAddresses.length, form: CopiedAddressFormat.parse(parameters) };
-    const chunks = await listArchiveChunks(state.folder, { path: RECORD_PATH, bytes: Buffer.from(JSON.stringify(record)) });
+      ownedAddresses === undefined
+        ? reported
+        : { ...reported, keys: ownedAddresses.length, form: CopiedAddressFormat.parse(parameters) };
+    const chunks = await listArchiveChunks(state.folder, {
+      path: RECORD_PATH,
+      bytes: Buffer.from(JSON.stringify(record)),
+    });
     const artifact = await ports.storeChunks(chunks, { name: '.tar', content: STATE_CONTENT });
     return { artifact, own: ownedAddresses, record, copying: performance.now() - since };
   };
   const { value, milliseconds } = await ports.withServiceStopped(() => withRestartGuard(node, state, copy));
   const after = await rpc.call('getlastblockinfo', [], Block);
   return {
-    ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [value.artifact] },
+    startedAt,
+    endedAt: toInstant(ports.now()),
+    artifacts: [value.artifact],
     reading: toStateReading(value.record, value.own),
     versions: { multichain: version },
     notes: {

@@ -71,7 +71,8 @@ function splitPath(path: string): { readonly prefix: string; readonly name: stri
   const bytes = (text: string) => Buffer.byteLength(text);
   if (bytes(path) <= FIELDS.name[1]) return { prefix: '', name: path };
   for (let at = path.indexOf('/'); at > 0 && at < path.length - 1; at = path.indexOf('/', at + 1)) {
-    const [prefix, name] = [path.slice(0, at), path.slice(at + 1)];
+    const prefix = path.slice(0, at);
+    const name = path.slice(at + 1);
     if (bytes(prefix) <= FIELDS.prefix[1] && bytes(name) <= FIELDS.name[1]) return { prefix, name };
   }
   return undefined;
@@ -96,7 +97,9 @@ export function createTarReader(
 ): TarReader {
   const block = Buffer.alloc(BLOCK);
   /** Bytes buffered in `block`, file bytes still to read, and padding bytes still to skip. */
-  let [filled, remaining, padding] = [0, 0, 0];
+  let filled = 0;
+  let remaining = 0;
+  let padding = 0;
   let emptyBlocks = 0;
   const read = () => {
     if (block.every((byte) => byte === 0)) {

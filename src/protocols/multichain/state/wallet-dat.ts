@@ -17,7 +17,8 @@ export const readWalletSize = (wallet: Buffer): number | undefined =>
 export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
   const size = readWalletSize(wallet);
   if (size === undefined || size > wallet.length) return undefined;
-  const [owned, reserve] = [new Set<string>(), new Set<string>()];
+  const owned = new Set<string>();
+  const reserve = new Set<string>();
   for (let at = 0; at < size; ) {
     const record = parseWalletRecord(wallet.subarray(0, size), at);
     if (record === undefined) return undefined;
@@ -26,7 +27,8 @@ export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
     const name = readLengthPrefixed(record.key);
     const rest = record.key.subarray(1 + name.length);
     if (KEY_RECORDS.includes(name.toString('latin1'))) owned.add(readLengthPrefixed(rest).toString('hex'));
-    else if (name.equals(RESERVE)) reserve.add(readLengthPrefixed(record.value.subarray(RESERVE_HEAD_BYTES)).toString('hex'));
+    else if (name.equals(RESERVE))
+      reserve.add(readLengthPrefixed(record.value.subarray(RESERVE_HEAD_BYTES)).toString('hex'));
   }
   return [...owned].filter((publicKey) => !reserve.has(publicKey)).map((publicKey) => Buffer.from(publicKey, 'hex'));
 }
@@ -50,7 +52,8 @@ interface WalletRecord {
 function parseWalletRecord(bytes: Buffer, at: number): WalletRecord | undefined {
   if (at + 4 > bytes.length) return undefined;
   const flags = bytes.readUInt32LE(at);
-  const [keyBytes, valueBytes] = [1 + ((flags >> 8) & 3), 1 + ((flags >> 10) & 3)];
+  const keyBytes = 1 + ((flags >> 8) & 3);
+  const valueBytes = 1 + ((flags >> 10) & 3);
   const lengths = at + 4;
   const start = lengths + keyBytes + valueBytes;
   if (start > bytes.length) return undefined;

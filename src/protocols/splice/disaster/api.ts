@@ -24,8 +24,11 @@ export function getValidatorApi({ name, identities }: SpliceNode, { secret }: Pi
   return { url: url.replace(/\/+$/, ''), auth: toAuth(auth, secret), origins };
 }
 
-export const fetchAccessToken = ({ auth, url }: ValidatorApi, http: Http, { now, signal }: NodePorts): Promise<string> =>
-  createTokenProvider(auth, url, http, now)(signal);
+export const fetchAccessToken = (
+  { auth, url }: ValidatorApi,
+  http: Http,
+  { now, signal }: NodePorts,
+): Promise<string> => createTokenProvider(auth, url, http, now)(signal);
 
 const Version = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+[\w.+-]*$/) });
 

@@ -7,7 +7,7 @@ import type { DumpFacts } from './dump.ts';
 import { NameRefused, TimeRefused } from './errors.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import { queryNewestEvent } from './positions.ts';
-import { type Health, type SnapshotRecord, getSnapshotName, describeStateTime } from './records.ts';
+import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } from './records.ts';
 
 /**
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
@@ -47,9 +47,19 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     const { stored, facts } = await fetchSnapshot(api, request, { store, check }, ports);
     const { participant, stateOf, migrationId: next, synchronizer, version } = facts;
     const record: SnapshotRecord = {
-      ...{ format: 'ledgerhold/splice-data-snapshot/1', node: node.name, confirmed, isForced: request.isForced },
-      ...{ takenAt, by: person, participant, stateOf, migrationId: next, synchronizer, ...(version && { version }) },
-      ...{ health, dump: stored },
+      format: 'ledgerhold/splice-data-snapshot/1',
+      node: node.name,
+      confirmed,
+      isForced: request.isForced,
+      takenAt,
+      by: person,
+      participant,
+      stateOf,
+      migrationId: next,
+      synchronizer,
+      ...(version && { version }),
+      health,
+      dump: stored,
     };
     await records.putSigned(`${name}.json`, record);
     const data = { ...record, users: facts.users, packages: facts.packages };
@@ -57,7 +67,11 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
   },
 };
 
-function formatSnapshotSummary(record: SnapshotRecord, { users, packages }: DumpFacts, { formatCommand }: LedgerCommandPorts): string[] {
+function formatSnapshotSummary(
+  record: SnapshotRecord,
+  { users, packages }: DumpFacts,
+  { formatCommand }: LedgerCommandPorts,
+): string[] {
   const { node, confirmed, migrationId, participant, health, dump } = record;
   return [
     `The state of ${node} at ${confirmed} is in the vault, encrypted and signed.`,
@@ -107,8 +121,12 @@ const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['newestSet
 
 const PROGRESS_INTERVAL_BYTES = 50e6;
 
-async function* withProgressNotes(dump: AsyncIterable<Uint8Array>, { note }: LedgerCommandPorts): AsyncGenerator<Uint8Array, void> {
-  let [bytes, reportedBytes] = [0, 0];
+async function* withProgressNotes(
+  dump: AsyncIterable<Uint8Array>,
+  { note }: LedgerCommandPorts,
+): AsyncGenerator<Uint8Array, void> {
+  let bytes = 0;
+  let reportedBytes = 0;
   for await (const chunk of dump) {
     bytes += chunk.length;
     if (bytes - reportedBytes >= PROGRESS_INTERVAL_BYTES) {

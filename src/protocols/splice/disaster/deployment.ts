@@ -1,4 +1,4 @@
-import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 
 type Deployment = NonNullable<SpliceNode['deployment']>;
@@ -56,7 +56,8 @@ export const hasOption = (start: string, option: string): boolean =>
 export const wrapInComposeDir = ({ dir }: Compose, run: string): string => `(cd ${quoteShellPath(dir)} && ${run})`;
 
 /** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */
-export const parsePartyHint = (start: string): string | undefined => /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
+export const parsePartyHint = (start: string): string | undefined =>
+  /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
 
 export const buildKubectlPrefix = ({ namespace, context }: Kubernetes): string =>
   `kubectl${context === undefined ? '' : ` --context ${quoteShellArg(context)}`} -n ${quoteShellArg(namespace)}`;

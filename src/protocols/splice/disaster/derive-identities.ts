@@ -10,7 +10,7 @@ import { NoIdentitiesInDump } from './errors.ts';
 import { PUBLIC_KEY } from './options.ts';
 import { parseParticipantId } from './participant-ids.ts';
 import { toSingleChunkStream } from './recover.ts';
-import { IDENTITY_TABLES, type Fail, buildIdentitiesFromRows } from './stored-identities.ts';
+import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-identities.ts';
 
 /** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
 export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -45,7 +45,9 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       if (node.participant !== undefined && facts.id !== node.participant) {
         fail(`it belongs to ${facts.id}, and the config names ${node.participant}`);
       }
-      const file = await ports.newFile(typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`);
+      const file = await ports.newFile(
+        typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`,
+      );
       await ports.writeSecret(file, toSingleChunkStream(body));
       const data = {
         node: node.name,
@@ -55,7 +57,11 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         kmsKeys: facts.kmsKeys,
         file,
       };
-      return { code: 'IDENTITIES_WRITTEN', nouns: data, text: formatDerivedIdentities(title, file, facts, formatRecoverCommand(node, file, ports)) };
+      return {
+        code: 'IDENTITIES_WRITTEN',
+        nouns: data,
+        text: formatDerivedIdentities(title, file, facts, formatRecoverCommand(node, file, ports)),
+      };
     } finally {
       body.fill(0);
     }
@@ -81,20 +87,32 @@ async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPo
     Object.entries(components).find(([name, { role = name }]) => role === PARTICIPANT) ?? [];
   const { set, bytes } = await ports.openComponent(component);
   ports.note(`reading ${component} of ${formatSetId(set.node, set.seq)}`);
-  return { rows: ports.readDumpRows(bytes, IDENTITY_TABLES), title: `${component} of ${formatSetId(set.node, set.seq)}` };
+  return {
+    rows: ports.readDumpRows(bytes, IDENTITY_TABLES),
+    title: `${component} of ${formatSetId(set.node, set.seq)}`,
+  };
 }
 
 const PARTICIPANT = 'participant';
 
 /** Repeats the key options, because `splice recover` must open the set to read the party hint. */
-function formatRecoverCommand({ name }: SpliceNode, file: string, { options, formatCommand }: DumpCommandPorts): string {
+function formatRecoverCommand(
+  { name }: SpliceNode,
+  file: string,
+  { options, formatCommand }: DumpCommandPorts,
+): string {
   const formatOption = (flag: string, value: DumpCommandPorts['options'][string]): string =>
     value === undefined ? '' : ` ${flag} ${[value].flat().map(String).map(quoteShellPath).join(' ')}`;
   const keys = formatOption('--identity', options['identity']) + formatOption('--public-key', options['publicKey']);
   return formatCommand(`splice recover --node ${name} --from ${quoteShellPath(file)}${keys}`);
 }
 
-function formatDerivedIdentities(title: string, file: string, { id, kmsKeys }: IdentitiesFacts, recover: string): string[] {
+function formatDerivedIdentities(
+  title: string,
+  file: string,
+  { id, kmsKeys }: IdentitiesFacts,
+  recover: string,
+): string[] {
   return [
     `Wrote the identities of ${id}, from ${title}:`,
     '',

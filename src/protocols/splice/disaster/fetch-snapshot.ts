@@ -2,7 +2,7 @@ import type { Http, HttpResponse } from '../../../io/http.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { type RetryTiming, systemRetryTiming } from '../../retry.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
-import { type ValidatorApi, canRollForward, fetchAccessToken, fetchValidatorVersion } from './api.ts';
+import { canRollForward, fetchAccessToken, fetchValidatorVersion, type ValidatorApi } from './api.ts';
 import { type DumpFacts, extractMigrationDump } from './dump.ts';
 import {
   NotASnapshot,
@@ -60,7 +60,8 @@ export async function fetchSnapshot<T>(
     });
     if (result !== undefined) return result;
     const seconds = RETRY_DELAYS_SECONDS[attempt];
-    if (seconds === undefined || !isRetryable(response)) throw await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
+    if (seconds === undefined || !isRetryable(response))
+      throw await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
     await pause(seconds * (0.5 + random()), ports.signal);
   }
 }
@@ -94,7 +95,8 @@ async function storeSnapshotBody<T>(
 
 /** Splice uses one HTTP status for several errors, so they are told apart by the error name in the body. */
 const getErrorText = ({ body }: HttpResponse): string => body.toString('latin1', 0, 10_000);
-const isTimeNotReached = (response: HttpResponse): boolean => getErrorText(response).includes('INVALID_ACS_SNAPSHOT_TIMESTAMP');
+const isTimeNotReached = (response: HttpResponse): boolean =>
+  getErrorText(response).includes('INVALID_ACS_SNAPSHOT_TIMESTAMP');
 
 /** Any other 429 is rate limiting. A 503 means that the participant is pruning or starting. */
 const isRetryable = (response: HttpResponse): boolean =>
@@ -110,7 +112,8 @@ async function diagnoseSnapshotFailure(
 ): Promise<Error> {
   const { status } = response;
   if (status === 429 && isTimeNotReached(response)) return new StateNotReached(endpoint, at);
-  if (status === 400 && getErrorText(response).includes('UNAVAILABLE_ACS_SNAPSHOT')) return new StatePruned(endpoint, at);
+  if (status === 400 && getErrorText(response).includes('UNAVAILABLE_ACS_SNAPSHOT'))
+    return new StatePruned(endpoint, at);
   if (status === 400 || status === 409) return new SnapshotRefused(endpoint, status);
   if (status === 401 || status === 403) return new NotAnAdministrator(endpoint, status);
   if (status === 504) return new SnapshotCutOff(endpoint);

@@ -50,7 +50,8 @@ export class Outline {
   read(bytes: Uint8Array): Uint8Array[] {
     const passed: Uint8Array[] = [];
     // Start offsets of the bytes not yet copied to the outline, and of the bytes to pass through.
-    let [from, passFrom] = [0, 0];
+    let from = 0;
+    let passFrom = 0;
     for (let at = 0; at < bytes.length; at += 1) {
       if (this.#string !== undefined && !this.#isEscaped) at = findQuoteOrBackslash(bytes, at);
       const byte = bytes[at];

@@ -51,7 +51,10 @@ interface ReserveOptions {
 }
 
 /** Reserves an unused id in the vault. Rejects with `ParticipantIdTaken` if the requested name was used before. */
-export async function reserveParticipantId(records: LedgerRecords, { name, about, isKnown }: ReserveOptions): Promise<ReservedId> {
+export async function reserveParticipantId(
+  records: LedgerRecords,
+  { name, about, isKnown }: ReserveOptions,
+): Promise<ReservedId> {
   const { namespace } = parseParticipantId(about.from);
   const tryReserve = async (wanted: string): Promise<ReservedId | undefined> => {
     if (isKnown(wanted)) return undefined;

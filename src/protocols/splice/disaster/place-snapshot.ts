@@ -1,19 +1,19 @@
-import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
+  buildKubectlPrefix,
+  buildStartCommand,
   type Compose,
-  wrapInComposeDir,
+  formatSteps,
   hasFullStartCommand,
   type Kubernetes,
-  buildKubectlPrefix,
   SPLICE_FOLDER,
   type Step,
-  buildStartCommand,
-  formatSteps,
+  wrapInComposeDir,
 } from './deployment.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { type SnapshotRecord, findNewestSnapshot, describeStateTime } from './records.ts';
+import { describeStateTime, findNewestSnapshot, type SnapshotRecord } from './records.ts';
 
 /** Where the validator app expects the migration dump, in both compose and Kubernetes. */
 const DUMP_PATH = '/domain-upgrade-dump/domain_migration_dump.json';
@@ -70,7 +70,12 @@ function describeSnapshotVersion({ version = 'unknown' }: SnapshotRecord): strin
   return `${version}. Splice ${isOld ? '0.5.8' : '0.6.2'} and later cannot start from this state`;
 }
 
-function buildMigrationSteps({ deployment }: SpliceNode, record: SnapshotRecord, file: string, { formatCommand }: LedgerCommandPorts): Step[] {
+function buildMigrationSteps(
+  { deployment }: SpliceNode,
+  record: SnapshotRecord,
+  file: string,
+  { formatCommand }: LedgerCommandPorts,
+): Step[] {
   const { compose, kubernetes } = deployment ?? {};
   const remove = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =

@@ -10,7 +10,9 @@ type OrUnknown<T> = T | { readonly unknown: string };
 const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
-export async function queryNewestEvent({ queryFacts: ask }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
+export async function queryNewestEvent({
+  queryFacts: ask,
+}: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
   const result = await ask('participant', [RECEIVED]);
   if ('unknown' in result) return result;
   const at = findNewestEventTime(result.facts);
@@ -46,15 +48,23 @@ export interface ActiveSynchronizer {
  * Returns the synchronizer with the participant's newest event. A participant can be on several networks; the network
  * of `successor` is preferred.
  */
-export async function queryActiveSynchronizer({ queryFacts: ask }: LedgerCommandPorts, successor?: string): Promise<OrUnknown<ActiveSynchronizer>> {
+export async function queryActiveSynchronizer(
+  { queryFacts: ask }: LedgerCommandPorts,
+  successor?: string,
+): Promise<OrUnknown<ActiveSynchronizer>> {
   const result = await ask('participant', BY_SYNCHRONIZER);
   if ('unknown' in result) return result;
   try {
     const events = readSequencedTimestamps(result.facts).toSorted((a, b) => Number(b.value) - Number(a.value));
-    const isSameNetwork = ({ scope = '' }) => successor !== undefined && toLogicalSynchronizerId(scope) === toLogicalSynchronizerId(successor);
+    const isSameNetwork = ({ scope = '' }) =>
+      successor !== undefined && toLogicalSynchronizerId(scope) === toLogicalSynchronizerId(successor);
     const newest = events.find(isSameNetwork) ?? events[0];
     if (newest?.scope === undefined) return { unknown: 'the participant has not received any event yet' };
-    return { synchronizer: newest.scope, newest: convertMicrosecondsToDate(Number(newest.value)), microseconds: newest.value };
+    return {
+      synchronizer: newest.scope,
+      newest: convertMicrosecondsToDate(Number(newest.value)),
+      microseconds: newest.value,
+    };
   } catch (error) {
     if (error instanceof PositionUnclear) return { unknown: error.message };
     throw error;

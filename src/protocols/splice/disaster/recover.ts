@@ -1,29 +1,35 @@
-import { type Instant, formatSetId } from '../../../core/names.ts';
-import { findIdentitiesAbsence, describeAbsence } from '../../../core/sets/absent-identities.ts';
+import { formatSetId, type Instant } from '../../../core/names.ts';
+import { describeAbsence, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
-  explainPlaceholders,
-  type Compose,
-  hasOption,
-  parsePartyHint,
-  wrapInComposeDir,
-  hasFullStartCommand,
-  type Kubernetes,
   buildKubectlPrefix,
+  buildStartCommand,
+  type Compose,
+  explainPlaceholders,
+  formatSteps,
+  hasFullStartCommand,
+  hasOption,
+  type Kubernetes,
+  parsePartyHint,
   SPLICE_FOLDER,
   type Step,
-  buildStartCommand,
-  formatSteps,
+  wrapInComposeDir,
 } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { PARTICIPANT_NAME, parseParticipantId, type ReservedId, reserveParticipantId, listReservedIds } from './participant-ids.ts';
-import { resolvePartyHint, type PartyHint } from './party-hint.ts';
+import {
+  listReservedIds,
+  PARTICIPANT_NAME,
+  parseParticipantId,
+  type ReservedId,
+  reserveParticipantId,
+} from './participant-ids.ts';
+import { type PartyHint, resolvePartyHint } from './party-hint.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -42,7 +48,8 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     },
   ],
   run: async (node, ports) => {
-    const [newId, hint] = [parseNameOption(ports, 'newId', '--new-id'), parseNameOption(ports, 'partyHint', '--party-hint')];
+    const newId = parseNameOption(ports, 'newId', '--new-id');
+    const hint = parseNameOption(ports, 'partyHint', '--party-hint');
     const source = await loadIdentities(node, ports);
     try {
       const { dump, set, from } = source;
@@ -55,7 +62,11 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         name: newId,
         isKnown: createUsedNameCheck(dump, facts.id),
         about: {
-          ...{ node: node.name, from: facts.id, ...(set && { set: from }), partyHint: party.hint, by: ports.person },
+          node: node.name,
+          from: facts.id,
+          ...(set && { set: from }),
+          partyHint: party.hint,
+          by: ports.person,
           at: ports.now().toISOString() as Instant,
         },
       });
@@ -95,7 +106,8 @@ interface Source {
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
 async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): Promise<Source> {
-  const [given, to] = [getStringOption(ports, 'from'), getStringOption(ports, 'to')];
+  const given = getStringOption(ports, 'from');
+  const to = getStringOption(ports, 'to');
   if (given !== undefined) {
     const { path, bytes } = await ports.readUserFile(given, MAX_BYTES);
     assertNoByteOrderMark(path, bytes);
@@ -147,16 +159,16 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
   const { taken: reserved, earlier, party, file, from, facts } = recovery;
   const steps = buildRecoverySteps(node, recovery);
   const data = {
-    ...{
-      node: node.name,
-      set: reserved.set ?? null,
-      from: reserved.from,
-      participant: reserved.id,
-      partyHint: party.hint,
-      partyHintSource: party.source,
-      file,
-    },
-    ...{ keys: facts.class, usedBefore: earlier.map(({ id }) => id), steps },
+    node: node.name,
+    set: reserved.set ?? null,
+    from: reserved.from,
+    participant: reserved.id,
+    partyHint: party.hint,
+    partyHintSource: party.source,
+    file,
+    keys: facts.class,
+    usedBefore: earlier.map(({ id }) => id),
+    steps,
   };
   const text = [
     `${node.name} gets a new participant with the identities in ${from}.`,
@@ -198,7 +210,10 @@ function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
       lines: [recovery.backup],
     },
     // Remove the file only after the set is sealed, because until then it may be the only copy.
-    { title: `When that set is sealed, remove the unencrypted keys${deploymentSteps.first}:`, lines: [removeCommand, ...deploymentSteps.forget] },
+    {
+      title: `When that set is sealed, remove the unencrypted keys${deploymentSteps.first}:`,
+      lines: [removeCommand, ...deploymentSteps.forget],
+    },
   ];
 }
 

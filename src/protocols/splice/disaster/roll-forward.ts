@@ -1,7 +1,12 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { toLogicalSynchronizerId, getSynchronizerSerial } from '../../canton/upgrades.ts';
-import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
+import type {
+  LedgerCommand,
+  LedgerCommandOptions,
+  LedgerCommandPorts,
+  LedgerCommandResult,
+} from '../../ledger-command.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -29,7 +34,11 @@ export const rollForward: LedgerCommand<SpliceNode> = {
     const successor = given ?? announced.successor;
     const caughtUp = await watchParticipantEvents(ports, seconds, successor);
     const { now } = caughtUp;
-    if (now !== undefined && successor !== undefined && toLogicalSynchronizerId(now) !== toLogicalSynchronizerId(successor))
+    if (
+      now !== undefined &&
+      successor !== undefined &&
+      toLogicalSynchronizerId(now) !== toLogicalSynchronizerId(successor)
+    )
       throw new SuccessorRefused(successor, now);
     return buildRollForwardResult(node, { version, announced, caughtUp, successor });
   },
@@ -49,8 +58,14 @@ function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus):
   const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
   const data = {
-    ...{ node: name, version: version ?? null, synchronizer: caughtUp.now ?? null, successor: successor ?? null },
-    ...{ serial: announced.serial, caughtUp: caughtUp.state, newestEvent: caughtUp.newest ?? null, steps },
+    node: name,
+    version: version ?? null,
+    synchronizer: caughtUp.now ?? null,
+    successor: successor ?? null,
+    serial: announced.serial,
+    caughtUp: caughtUp.state,
+    newestEvent: caughtUp.newest ?? null,
+    steps,
   };
   const text = [
     `${name}: ${message}`,
@@ -74,7 +89,8 @@ function computeVerdict({ announced, caughtUp, successor }: RollForwardStatus): 
       ? { code: 'UNKNOWN', ends: 'unknown', message: 'it is not known whether the network has a successor.' }
       : {
           code: 'NOT_ANNOUNCED',
-          message: 'Scan names no successor. If the network is lost, run this again when the super validators name one.',
+          message:
+            'Scan names no successor. If the network is lost, run this again when the super validators name one.',
         };
   }
   if (now !== undefined && getSynchronizerSerial(now) >= getSynchronizerSerial(successor))
@@ -159,7 +175,8 @@ async function fetchAnnouncedSuccessor({ scan }: SpliceNode, { http, signal }: L
     const successor = rollForwardLsu?.successorPhysicalSynchronizerId;
     return { successor, message: 'none, says Scan', isUnknown: false, serial };
   } catch (error) {
-    if (error instanceof LedgerholdError) return toUnknownAnnouncement(`unknown: Scan does not answer (${error.name})`, serial);
+    if (error instanceof LedgerholdError)
+      return toUnknownAnnouncement(`unknown: Scan does not answer (${error.name})`, serial);
     if (error instanceof SyntaxError || error instanceof z.ZodError)
       return toUnknownAnnouncement('unknown: Scan’s response has an unknown format', serial);
     throw error;
@@ -175,7 +192,11 @@ interface CaughtUp {
 }
 
 /** Following Splice's documentation, a participant counts as caught up once no new events arrive. */
-async function watchParticipantEvents(ports: LedgerCommandPorts, seconds: number, successor: string | undefined): Promise<CaughtUp> {
+async function watchParticipantEvents(
+  ports: LedgerCommandPorts,
+  seconds: number,
+  successor: string | undefined,
+): Promise<CaughtUp> {
   const before = await queryActiveSynchronizer(ports, successor);
   if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
   ports.note(`watching the participant for ${seconds} seconds`);

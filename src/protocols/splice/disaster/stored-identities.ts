@@ -22,7 +22,9 @@ export type Fail = (why: string, remedy?: string) => never;
  */
 export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<IdentitiesDump> {
   const databases = await groupRowsByDatabase(rows);
-  const nodes = [...databases].filter(([, stored]) => stored[NODE]?.length === 1 && listOwnerToKeyMappings(stored).length === 1);
+  const nodes = [...databases].filter(
+    ([, stored]) => stored[NODE]?.length === 1 && listOwnerToKeyMappings(stored).length === 1,
+  );
   const [[, stored] = [undefined, undefined], another] = nodes;
   if (stored === undefined) return fail(explainMissingIdentities([...databases.values()]));
   if (another !== undefined) {
@@ -103,7 +105,9 @@ function extractKeys(stored: RowsByTable, fail: Fail): IdentitiesDump['keys'] {
         return [{ type: inKms['purpose'] === SIGNING ? 'signing' : 'encryption', keyId: inKms['kms_key_id'], ...name }];
       }
       // A public key without a private key belongs to another node.
-      return privateKeyRow === undefined ? [] : [{ keyPair: encodeKeyPair(key, privateKeyRow, fail).toString('base64'), ...name }];
+      return privateKeyRow === undefined
+        ? []
+        : [{ keyPair: encodeKeyPair(key, privateKeyRow, fail).toString('base64'), ...name }];
     });
 }
 

@@ -44,7 +44,12 @@ describe('chain verify', () => {
     const { exit, json, stderr } = await verify('a.rlp', 'b.rlp.gz', 'c.rlp.zst');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
-      ...{ ok: true, code: 'PROVEN', status: 'proven', blocks: 30, transactions: 43, rules: { keccak: 1, qbft: 29 } },
+      ok: true,
+      code: 'PROVEN',
+      status: 'proven',
+      blocks: 30,
+      transactions: 43,
+      rules: { keccak: 1, qbft: 29 },
       first: { number: 0, hash: chain.hashes[0] },
       last: { number: 29, hash: chain.hashes[29] },
       files: [
@@ -109,7 +114,8 @@ describe('chain verify', () => {
     const { exit, json } = await verify('parts.tgz', 'b.rlp.gz');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
-      ...{ blocks: 30, last: { hash: chain.hashes[29] } },
+      blocks: 30,
+      last: { hash: chain.hashes[29] },
       files: [{ file: 'parts.tgz/a.rlp', compression: 'gzip' }, { file: 'b.rlp.gz' }, { file: 'parts.tgz/c.rlp.zst' }],
     });
   });
@@ -138,7 +144,8 @@ describe('chain verify', () => {
   });
 
   test('holds both ends to what is known of them', async () => {
-    const [nine = '', nineteen = ''] = [chain.hashes[9], chain.hashes[19]];
+    const nine = chain.hashes[9] ?? '';
+    const nineteen = chain.hashes[19] ?? '';
     expect((await verify('b.rlp.gz', '--after', nine, '--expect-head', nineteen)).exit).toBe(0);
     const after = await verify('b.rlp.gz', '--after', nineteen);
     expect(after.exit).toBe(1);
@@ -200,10 +207,8 @@ describe('chain verify', () => {
     writeFileSync(join(cwd, name), bytes);
     const { exit, json } = await verify('a.rlp', `./${name}`);
     expect([exit, json()]).toMatchObject([
-      ...[
-        2,
-        { error: { name: 'OtherForm', message: expect.stringContaining(is), remedy: expect.stringContaining(remedy) } },
-      ],
+      2,
+      { error: { name: 'OtherForm', message: expect.stringContaining(is), remedy: expect.stringContaining(remedy) } },
     ]);
   });
 
@@ -244,7 +249,8 @@ describe('chain verify', () => {
     write('whole.rlp.01', 0, 9);
     write('whole.rlp.02', 10, 29);
     expect((await verify('whole.rlp.02', 'whole.rlp.01')).json()).toMatchObject({
-      ...{ code: 'PROVEN', files: [{ file: 'whole.rlp.01' }, { file: 'whole.rlp.02' }] },
+      code: 'PROVEN',
+      files: [{ file: 'whole.rlp.01' }, { file: 'whole.rlp.02' }],
     });
   });
 
@@ -318,7 +324,8 @@ describe('chain verify --genesis', () => {
     const pieces = ['split.rlp.aa', 'split.rlp.ab', 'split.rlp.ac'];
     const { json } = await verify('--genesis', 'genesis.json', ...pieces, 'sealed-2.rlp');
     expect(json()).toMatchObject({
-      ...{ status: 'proven', uncheckedSeals: 0 },
+      status: 'proven',
+      uncheckedSeals: 0,
       committed: [
         { from: 1, to: 3, quorum: 3, least: 3, never: [four[0]?.name], sealed: { [four[1]?.name ?? '']: 3 } },
       ],

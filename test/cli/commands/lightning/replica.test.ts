@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
+import type { CliContext, HandlerFactory } from '../../../../src/cli/command.ts';
 import { replicaVerb } from '../../../../src/cli/commands/lightning/replica.ts';
-import type { HandlerFactory, CliContext } from '../../../../src/cli/command.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 

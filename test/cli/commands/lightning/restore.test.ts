@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { statusOf } from '../../../../src/cli/commands/lightning/status.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { type ReplicaServer, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
@@ -45,7 +45,14 @@ const folderOf = (machine: string) => join(cwd, machine, '.lightning/bitcoin');
 const fileOf = (machine: string) => join(folderOf(machine), 'lightningd.sqlite3');
 
 const setUp = async (machine: string) => {
-  const { pin } = await on(machine, 'setup', '--node', 'shop', '--replica', `127.0.0.1:${port}=${computePin(replicaKey)}`);
+  const { pin } = await on(
+    machine,
+    'setup',
+    '--node',
+    'shop',
+    '--replica',
+    `127.0.0.1:${port}=${computePin(replicaKey)}`,
+  );
   pins.push(String(pin));
 };
 
@@ -156,7 +163,8 @@ describe('lightning restore', () => {
   );
 
   test('asks the vault too, and finds out that the replica’s disk was set back', async () => {
-    const [vault, early] = [join(cwd, 'vault'), join(cwd, 'early')];
+    const vault = join(cwd, 'vault');
+    const early = join(cwd, 'early');
     cpSync(join(cwd, 'replica'), early, { recursive: true });
     await old.append(addsChannel(NEWEST + 1));
     await ship(vault, NEWEST + 1);
@@ -324,7 +332,9 @@ describe('lightning records', () => {
     await ship(vault, NEWEST);
     const from = ['--node', 'shop', '--vault', vault, '--identity', 'identity.txt'];
     expect(await on('new', 'records', ...from, '--to', 'old.sqlite3')).toMatchObject({
-      ...{ code: 'WRITTEN', version: NEWEST, tables: ['old_channels', 'old_vars'] },
+      code: 'WRITTEN',
+      version: NEWEST,
+      tables: ['old_channels', 'old_vars'],
     });
     expect(await on('new', 'records', ...from, '--to', 'old.sqlite3')).toMatchObject({ code: 'FILE_EXISTS' });
     expect(await on('new', 'records', ...from, '--to', 'nowhere/old.sqlite3')).toMatchObject({

@@ -16,11 +16,11 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
+import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
 import { checkVerb } from '../../../../src/cli/commands/lightning/check.ts';
 import { setupVerb } from '../../../../src/cli/commands/lightning/setup.ts';
-import type { HandlerFactory, CommandResult, CliContext } from '../../../../src/cli/command.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
@@ -48,7 +48,10 @@ describe('lightning setup and check', () => {
     rmSync(home, { recursive: true });
   });
 
-  const run = async (define: (command: Command, act: HandlerFactory) => void, ...words: string[]): Promise<CommandResult> => {
+  const run = async (
+    define: (command: Command, act: HandlerFactory) => void,
+    ...words: string[]
+  ): Promise<CommandResult> => {
     const outcomes: CommandResult[] = [];
     const act: HandlerFactory = (verb) => async () => {
       const shell = { cwd: home, env: { HOME: home, PATH: join(home, 'bin') } } as unknown as CliContext;
@@ -156,7 +159,8 @@ describe('lightning setup and check', () => {
   test('check names what compares the rows of a database that was not closed', async () => {
     await setUp();
     database(0);
-    const [file, killed] = [join(folder, 'lightningd.sqlite3'), join(home, 'killed.sqlite3')];
+    const file = join(folder, 'lightningd.sqlite3');
+    const killed = join(home, 'killed.sqlite3');
     copyFileSync(file, killed);
     const writer = new DatabaseSync(killed);
     // Its journal counts without a sync then, as one that was synced does.

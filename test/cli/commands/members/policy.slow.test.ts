@@ -255,8 +255,11 @@ describe('the Terraform module', () => {
       blocks: { lifecycle: { attributes: { prevent_destroy: true } } },
     });
     expect(of('aws_s3_bucket_public_access_block')?.attributes).toEqual({
-      ...{ bucket: BUCKET, block_public_acls: true, block_public_policy: true },
-      ...{ ignore_public_acls: true, restrict_public_buckets: true },
+      bucket: BUCKET,
+      block_public_acls: true,
+      block_public_policy: true,
+      ignore_public_acls: true,
+      restrict_public_buckets: true,
     });
     expect(JSON.stringify(of('aws_s3_bucket_ownership_controls'))).toContain('"BucketOwnerEnforced"');
     expect(JSON.stringify(of('aws_s3_bucket_versioning'))).toContain('"status":"Enabled"');
@@ -307,8 +310,14 @@ describe('ledgerhold members policy', () => {
   test('tells with --json whose it is, where, for which role, and the same template', async () => {
     const { json } = await cli('--for', 'cloudformation', '--member', 'bank-a', '--json');
     expect(json()).toEqual({
-      ...{ ok: true, code: 'POLICY', for: 'cloudformation', network: 'acme', member: 'bank-a' },
-      ...{ bucket: 'bank-a-ledger', prefix: 'ledgerhold/acme/bank-a/', role: DELIVERY },
+      ok: true,
+      code: 'POLICY',
+      for: 'cloudformation',
+      network: 'acme',
+      member: 'bank-a',
+      bucket: 'bank-a-ledger',
+      prefix: 'ledgerhold/acme/bank-a/',
+      role: DELIVERY,
       template: (await cli('--for', 'cloudformation', '--member', 'bank-a')).stdout.trimEnd(),
     });
   });

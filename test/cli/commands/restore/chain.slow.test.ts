@@ -95,7 +95,8 @@ describe('restore plan of a chain', () => {
   ])('with geth %s and %s says whether that goes together, and apply is refused before it begins', async (...it) => {
     const [version, genesis, hazard] = it;
     await writeFile(join(folder, 'version.json'), genesis);
-    const [geth, env] = [['--binary', client.binary, '--genesis', 'version.json'], { TOY_VERSION: version }];
+    const geth = ['--binary', client.binary, '--genesis', 'version.json'];
+    const env = { TOY_VERSION: version };
     const { json } = await cli(
       ['restore', 'plan', ...flags('vault'), '--out', `geth-${version}.json`, '--client', 'geth', ...geth],
       env,
@@ -133,7 +134,8 @@ describe('restore plan of a chain', () => {
     expect((await cli(args)).exit).toBe(0);
     const written = join(folder, 'ibft-plan-genesis.json');
     expect(JSON.parse(await readFile(written, 'utf8')).config).toEqual({
-      ...{ chainId: 1, ibft: { epochlength: 50, blockperiodseconds: 1, policy: 0 } },
+      chainId: 1,
+      ibft: { epochlength: 50, blockperiodseconds: 1, policy: 0 },
     });
     expect(JSON.parse(await readFile(join(folder, 'ibft-plan.json'), 'utf8'))).toMatchObject({ genesis: written });
   });
@@ -313,11 +315,9 @@ nodes:
   const headNow = () => {
     const number = world.node.chain.blocks.length - 1;
     return JSON.stringify({
-      ...{
-        number: `0x${number.toString(16)}`,
-        hash: world.node.chain.hashes[number],
-        stateRoot: `0x${'00'.repeat(32)}`,
-      },
+      number: `0x${number.toString(16)}`,
+      hash: world.node.chain.hashes[number],
+      stateRoot: `0x${'00'.repeat(32)}`,
     });
   };
   const drill = (env: Readonly<Record<string, string>> = {}) =>
@@ -332,7 +332,10 @@ nodes:
     const trust = await loadTrustedKeys(createFolderVault(join(folder, 'vault')), [world.keys.publicKey]);
     const record = await readNewestDrill(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
-      ...['prove the history', 'make an empty chain', 'import blocks 0 to 13', 'check the head'],
+      'prove the history',
+      'make an empty chain',
+      'import blocks 0 to 13',
+      'check the head',
     ]);
     expect(record?.rtoMilliseconds).toBeGreaterThan(0);
     expect(await readdir(join(folder, 'drills'))).toEqual([]);

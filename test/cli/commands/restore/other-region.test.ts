@@ -59,9 +59,13 @@ describe('restore plan after the loss of a Region', () => {
     const { folder, clock } = world.network;
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(folder, 'restore-bank-1.json'), 'utf8')));
     const { copies } = await restoreSnapshots(plan, {
-      ...{ vault: createFolderVault(join(folder, 'second')), protocolNamed: getProtocol, fencedBy: 'a test' },
+      vault: createFolderVault(join(folder, 'second')),
+      protocolNamed: getProtocol,
+      fencedBy: 'a test',
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
-      ...{ copies: createSnapshotCopies(world.there.client()), lookAtLog: async () => undefined, ask: async () => undefined },
+      copies: createSnapshotCopies(world.there.client()),
+      lookAtLog: async () => undefined,
+      ask: async () => undefined,
       clock: { now: () => new Date(clock.now) },
       pause: async (seconds) => void (clock.now += seconds * 1000),
     });

@@ -57,7 +57,8 @@ describe('restore plan --at', () => {
 
   test('leaves the synchronizer as it is if only its reader is lost', async () => {
     const { json } = await plan(['--lost', 'bank', '--at', formatIsoSeconds(latest - HOUR), '--out', 'bank']);
-    const [stay, time] = [{ choice: { kind: 'stay' } }, { choice: { kind: 'time' } }];
+    const stay = { choice: { kind: 'stay' } };
+    const time = { choice: { kind: 'time' } };
     expect(json).toMatchObject({ plan: { parts: [stay, stay, time, time] } });
   });
 

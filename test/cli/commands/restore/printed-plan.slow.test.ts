@@ -95,11 +95,19 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
     expect(said.stdout).toContain('validator-1 is restored from validator-1/1.');
     const log = await readFile(`${env['UP']}.log`, 'utf8');
     expect(log.split('--\n')[1]?.split('\n')).toEqual([
-      ...['systemctl stop ledgerhold', 'docker compose down', 'docker compose up -d postgres-splice'],
-      ...['docker compose down', 'docker compose up -d', 'systemctl start ledgerhold', ''],
+      'systemctl stop ledgerhold',
+      'docker compose down',
+      'docker compose up -d postgres-splice',
+      'docker compose down',
+      'docker compose up -d',
+      'systemctl start ledgerhold',
+      '',
     ]);
     expect(await databases()).toEqual([
-      ...['participant', 'participant_before_validator-1-1', 'validator', 'validator_before_validator-1-1'],
+      'participant',
+      'participant_before_validator-1-1',
+      'validator',
+      'validator_before_validator-1-1',
     ]);
     // What it prints at the end works as well, while the node is up again.
     const [, remove = ''] = /^ {2}(ledgerhold restore remove .*)$/m.exec(said.stdout) ?? [];

@@ -3,8 +3,8 @@ import { chmod, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../../src/core/names.ts';
-import type { LeftoverDatabase } from '../../../../src/core/restore/leftover-databases.ts';
 import type { LeftOut } from '../../../../src/core/restore/left-out.ts';
+import type { LeftoverDatabase } from '../../../../src/core/restore/leftover-databases.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
@@ -28,7 +28,8 @@ describeHere('restore and drill, as one types them', () => {
     // More than is read of a dump before anything is restored.
     world = await cliWorld({ megabytes: 8 });
     await ask(
-      ...['CREATE TABLE public.names (name text)', 'CREATE ROLE modest LOGIN CREATEDB'],
+      'CREATE TABLE public.names (name text)',
+      'CREATE ROLE modest LOGIN CREATEDB',
       `CREATE FUNCTION public.low(text) RETURNS text LANGUAGE internal IMMUTABLE STRICT AS 'lower'`,
       'CREATE UNIQUE INDEX once ON public.names (public.low(name))',
     );
@@ -73,14 +74,16 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   test('a drill that cannot be recorded still says how it ended', async () => {
-    const [records, aside] = [join(world.folder, 'vault/drills'), join(world.folder, 'aside')];
+    const records = join(world.folder, 'vault/drills');
+    const aside = join(world.folder, 'aside');
     await rename(records, aside);
     await writeFile(records, 'no folder');
     const drilled = await cli(['drill', '--identity', 'identity.txt']);
     await rm(records);
     await rename(aside, records);
     expect(drilled).toMatchObject({
-      ...{ status: 2, json: { ok: false, code: 'DRILL_PASSED', record: null } },
+      status: 2,
+      json: { ok: false, code: 'DRILL_PASSED', record: null },
       stdout: expect.stringContaining('"unrecorded":"InvalidKey: '),
     });
   });
@@ -101,7 +104,8 @@ describeHere('restore and drill, as one types them', () => {
     expect(planned.json['plan']).toMatchObject({
       foreseen: expect.arrayContaining([
         expect.objectContaining({
-          ...{ component: 'participant', what: 'a connection to the server' },
+          component: 'participant',
+          what: 'a connection to the server',
           why: expect.stringContaining('password authentication failed'),
         }),
       ]),
@@ -186,7 +190,8 @@ describeHere('restore and drill, as one types them', () => {
     const missing = { status: 5, json: { code: 'APPROVAL_MISSING' } };
     expect(await two(...apply, '--fenced')).toMatchObject(missing);
     expect(await two('approve', 'agreed.json', '--because', 'the disk is broken')).toMatchObject({
-      ...{ status: 0, json: { code: 'APPROVED', approval: { act: 'approved' } } },
+      status: 0,
+      json: { code: 'APPROVED', approval: { act: 'approved' } },
     });
     // The same user does not count twice.
     expect(await two(...apply, '--fenced')).toMatchObject(missing);
@@ -223,7 +228,8 @@ describeHere('restore and drill, as one types them', () => {
       PARTICIPANT_DB_URL: server.url('participant', 'modest'),
     };
     await ask(
-      ...['ALTER DATABASE validator OWNER TO modest', 'ALTER DATABASE participant OWNER TO modest'],
+      'ALTER DATABASE validator OWNER TO modest',
+      'ALTER DATABASE participant OWNER TO modest',
       `ALTER ROLE modest PASSWORD '${server.password}'`,
     );
     expect(await world.run(['restore', 'plan', '--out', 'modest.json'], env)).toMatchObject({ status: 0 });

@@ -45,7 +45,10 @@ async function recordRestored(file: string): Promise<void> {
   const plan = RestorePlan.parse(JSON.parse(await readText(world, file)));
   const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
   await recordRestore(createFolderVault(join(world.folder, 'vault')), signer, plan, {
-    ...{ act: 'restored', at: Instant.parse(new Date().toISOString()), user: 'olga', by: 'olga' },
+    act: 'restored',
+    at: Instant.parse(new Date().toISOString()),
+    user: 'olga',
+    by: 'olga',
     databases: [{ component: 'participant', database: 'participant', keptAs: null }],
   });
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openS3Vault } from '../../../../src/aws/open.ts';
 import { createDeployedCaptures } from '../../../../src/aws/sets/deployed-captures.ts';
-import { createRdsTracker, createRdsSource } from '../../../../src/aws/snapshots/captures.ts';
+import { createRdsSource, createRdsTracker } from '../../../../src/aws/snapshots/captures.ts';
 import { getBackupMachineName } from '../../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../../src/core/executions.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
@@ -109,8 +109,12 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     Object.assign(process.env, {
       // All other services too: no test calls AWS itself.
       AWS_ENDPOINT_URL: served.origin,
-      ...{ AWS_ENDPOINT_URL_RDS: served.origin, AWS_ENDPOINT_URL_SFN: sfn.endpoint, AWS_REGION: DEPLOYMENT.region },
-      ...{ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret', AWS_EC2_METADATA_DISABLED: 'true' },
+      AWS_ENDPOINT_URL_RDS: served.origin,
+      AWS_ENDPOINT_URL_SFN: sfn.endpoint,
+      AWS_REGION: DEPLOYMENT.region,
+      AWS_ACCESS_KEY_ID: 'key',
+      AWS_SECRET_ACCESS_KEY: 'secret',
+      AWS_EC2_METADATA_DISABLED: 'true',
       LEDGER_URL: server.url('ledger'),
     });
   });
@@ -131,7 +135,8 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, manifest: begun['manifest'] });
     await addKey(THIRD);
     expect(await json('rotation', 'status')).toMatchObject({
-      ...{ exit: 1, code: 'NOT_SAFE_TO_REVOKE' },
+      exit: 1,
+      code: 'NOT_SAFE_TO_REVOKE',
       missing: [{ what: expect.stringContaining(` does not have the key ${THIRD} of participant`) }],
     });
     await inDatabase(`DELETE FROM common_crypto_private_keys WHERE key_id = '${THIRD}'`);
@@ -156,7 +161,8 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await writeFile(config, `${await readFile(config, 'utf8')}secondVault: ${location}\n`);
   };
   const missing = (what: string, remedy: string) => ({
-    ...{ what: expect.stringContaining(what), remedy: expect.stringContaining(remedy) },
+    what: expect.stringContaining(what),
+    remedy: expect.stringContaining(remedy),
   });
 
   test('is not safe until AWS has copied the set and its snapshots to the second vault', async () => {
@@ -167,14 +173,17 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
       await withSecond("{ s3: { bucket: second, region: eu-west-1, account: '222222222222' } }");
       const begun = await json('rotation', 'begin', '--key', FIRST);
       expect(begun).toMatchObject({
-        ...{ exit: 4, proven: [expect.stringMatching(/vault$/)] },
+        exit: 4,
+        proven: [expect.stringMatching(/vault$/)],
         missing: [missing('s3://second/ does not have bank', 'within an hour')],
       });
       const to = openS3Vault({ bucket: 'second', region: 'eu-west-1' });
       await copyVault(createFolderVault(join(cwd, 'vault')), to, { signal: new AbortController().signal });
       const uncopied = (component: string) => missing(`the snapshot of ${component} is not copied yet`, 'take hours');
       expect(await json('rotation', 'status')).toMatchObject({
-        ...{ exit: 4, set: begun['set'], missing: [uncopied('app'), uncopied('participant')] },
+        exit: 4,
+        set: begun['set'],
+        missing: [uncopied('app'), uncopied('participant')],
       });
     } finally {
       await s3.stop();
@@ -185,7 +194,8 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     await withSecond('{ folder: ./second }');
     const uncopied = (component: string) => missing(`the snapshot of ${component} has no copy`, 'remove `secondVault`');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
-      ...{ exit: 4, missing: [uncopied('app'), uncopied('participant')] },
+      exit: 4,
+      missing: [uncopied('app'), uncopied('participant')],
     });
     await configure();
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, code: 'SAFE_TO_REVOKE' });
@@ -210,7 +220,8 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
   test('is not safe if nobody can read the keys, and says what to write', async () => {
     await configure('');
     expect(await json('rotation', 'begin', '--key', FIRST)).toMatchObject({
-      ...{ exit: 3, code: 'NOT_SAFE_TO_REVOKE' },
+      exit: 3,
+      code: 'NOT_SAFE_TO_REVOKE',
       missing: [{ what: expect.stringContaining('participant'), remedy: expect.stringContaining('positions') }],
     });
     await configure();

@@ -100,7 +100,11 @@ ${more}`,
     await addKey(NEW_KEY);
     const begun = await json('rotation', 'begin', '--key', `${NEW_KEY.slice(0, 16)}...`);
     expect(begun).toMatchObject({
-      ...{ exit: 0, code: 'SAFE_TO_REVOKE', key: NEW_KEY, set: 'node-1/1', missing: [] },
+      exit: 0,
+      code: 'SAFE_TO_REVOKE',
+      key: NEW_KEY,
+      set: 'node-1/1',
+      missing: [],
       proven: [expect.stringMatching(/vault$/), expect.stringMatching(/second$/)],
     });
     expect(await json('rotation', 'status')).toMatchObject({ exit: 0, manifest: begun['manifest'] });
@@ -164,12 +168,16 @@ ${more}`,
     await config('behind.yaml', './occupied/second');
     const behind = await json('rotation', 'begin', '--key', SIGNING, '--config', 'behind.yaml');
     expect(behind).toMatchObject({
-      ...{ exit: 4, code: 'NOT_SAFE_TO_REVOKE', proven: [expect.stringMatching(/vault$/)] },
+      exit: 4,
+      code: 'NOT_SAFE_TO_REVOKE',
+      proven: [expect.stringMatching(/vault$/)],
       missing: [{ what: expect.stringContaining('occupied/second') }],
     });
     await rm(join(cwd, 'occupied'));
     expect(await json('rotation', 'status', '--config', 'behind.yaml')).toMatchObject({
-      ...{ exit: 0, code: 'SAFE_TO_REVOKE', manifest: behind['manifest'] },
+      exit: 0,
+      code: 'SAFE_TO_REVOKE',
+      manifest: behind['manifest'],
       proven: [expect.stringMatching(/vault$/), expect.stringMatching(/occupied\/second$/)],
     });
   });
@@ -184,7 +192,8 @@ ${more}`,
 `;
     await config('twins.yaml', './second', twin);
     expect(await json('rotation', 'begin', '--key', SIGNING, '--config', 'twins.yaml')).toMatchObject({
-      ...{ exit: 2, code: 'KEY_NOT_FOUND' },
+      exit: 2,
+      code: 'KEY_NOT_FOUND',
       error: { message: expect.stringMatching(/node-1\/participant .*node-2\/participant/) },
     });
   });

@@ -6,9 +6,16 @@ test('a drill that opened only keys does not speak of servers', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');
   const steps = [{ name: 'open keys', outcome: 'passed' as const, milliseconds: 5, text: '1 kB' }];
   const result = {
-    ...{ format: 'ledgerhold/drill/1' as const, network: NetworkName.parse('acme'), node: NodeName.parse('master') },
-    ...{ set: 'master/1', manifest: Sha256.parse('0'.repeat(64)), outcome: 'passed' as const },
-    ...{ steps, rtoMilliseconds: 5, startedAt: at, endedAt: at },
+    format: 'ledgerhold/drill/1' as const,
+    network: NetworkName.parse('acme'),
+    node: NodeName.parse('master'),
+    set: 'master/1',
+    manifest: Sha256.parse('0'.repeat(64)),
+    outcome: 'passed' as const,
+    steps,
+    rtoMilliseconds: 5,
+    startedAt: at,
+    endedAt: at,
   };
   const text = drillText(result, 'drills/master/1.json');
   expect(text[0]).toBe('master/1 passed its drill: what comes back is what was captured.');

@@ -5,15 +5,29 @@ import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 
 const at = '2026-12-24T00:00:00.000Z';
 const restore = (node: string) => ({
-  ...{ file: `${node}-1.json`, node, set: `${node}/1`, sealedAt: at, components: ['db'], usableUntil: at },
+  file: `${node}-1.json`,
+  node,
+  set: `${node}/1`,
+  sealedAt: at,
+  components: ['db'],
+  usableUntil: at,
   approve: `ledgerhold restore approve ${node}-1.json`,
   apply: `ledgerhold restore apply ${node}-1.json --fenced`,
 });
 const plan = NetworkPlan.parse({
-  ...{ format: 'ledgerhold/network-restore-plan/1', createdAt: at, vault: 'file:///vault', network: 'acme' },
+  format: 'ledgerhold/network-restore-plan/1',
+  createdAt: at,
+  vault: 'file:///vault',
+  network: 'acme',
   parts: [{ node: 'sync', component: 'db', role: 'sequencer', lost: true, choice: { kind: 'stay' }, rejected: [] }],
-  ...{ restores: [restore('sync'), restore('bank')], check: 'ledgerhold restore check network.json' },
-  ...{ stop: [], start: [], waits: [], loses: [], after: [], cautions: [] },
+  restores: [restore('sync'), restore('bank')],
+  check: 'ledgerhold restore check network.json',
+  stop: [],
+  start: [],
+  waits: [],
+  loses: [],
+  after: [],
+  cautions: [],
 });
 
 test.each([

@@ -3,9 +3,14 @@ import { nodeRunbook } from '../../../../src/cli/render/restore/node-runbook.ts'
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { DrillRecord } from '../../../../src/core/sets/drill.ts';
 
-const [digest, at] = ['0'.repeat(64), '2026-11-21T08:00:00.000Z'];
+const digest = '0'.repeat(64);
+const at = '2026-11-21T08:00:00.000Z';
 const artifact = {
-  ...{ key: 'sets/bank/runs/daily/1/app.dump', content: 'pg_dump/custom', encodings: [], size: 1, sha256: digest },
+  key: 'sets/bank/runs/daily/1/app.dump',
+  content: 'pg_dump/custom',
+  encodings: [],
+  size: 1,
+  sha256: digest,
   plain: { size: 1, sha256: digest },
 };
 const database = {
@@ -16,36 +21,54 @@ const database = {
   keptAs: 'app_before_bank-4',
 };
 const plan = RestorePlan.parse({
-  ...{ format: 'ledgerhold/restore-plan/1', createdAt: at, vault: 'file:///vault', network: 'acme', node: 'bank' },
-  ...{ protocol: 'canton', set: 'bank/4', seq: 4, slot: 'daily', sealedAt: at, manifest: digest, accepted: [] },
+  format: 'ledgerhold/restore-plan/1',
+  createdAt: at,
+  vault: 'file:///vault',
+  network: 'acme',
+  node: 'bank',
+  protocol: 'canton',
+  set: 'bank/4',
+  seq: 4,
+  slot: 'daily',
+  sealedAt: at,
+  manifest: digest,
+  accepted: [],
   components: [{ component: 'app', role: 'app', artifact, target: database }],
   deployment: {
     kind: 'compose',
     stop: [{ run: 'docker compose stop participant', why: 'stop the node' }],
     start: [{ run: '# start the node', why: 'as usual' }],
   },
-  ...{ loses: ['users since then'], after: ['Send a ping.'] },
+  loses: ['users since then'],
+  after: ['Send a ping.'],
 });
 const planned = {
-  ...{
-    plan,
-    names: new Map(),
-    file: 'plan.json',
-    misfits: [],
-    passedOver: [],
-    full: false,
-    now: new Date(at),
-    until: at,
-    drill: undefined,
-  },
-  ...{ apply: 'ledgerhold restore apply plan.json --fenced', preview: 'ledgerhold restore apply plan.json --dry-run' },
+  plan,
+  names: new Map(),
+  file: 'plan.json',
+  misfits: [],
+  passedOver: [],
+  full: false,
+  now: new Date(at),
+  until: at,
+  drill: undefined,
+  apply: 'ledgerhold restore apply plan.json --fenced',
+  preview: 'ledgerhold restore apply plan.json --dry-run',
 };
 const titles = (lines: readonly string[]) => lines.filter((line) => line.startsWith('## '));
 
 test('the night of one node has its commands in order, and the times of the last good drill', () => {
   const drill = DrillRecord.parse({
-    ...{ format: 'ledgerhold/drill/1', network: 'acme', node: 'bank', set: 'bank/3', manifest: digest, signer: digest },
-    ...{ startedAt: at, endedAt: at, outcome: 'passed', rtoMilliseconds: 720_000 },
+    format: 'ledgerhold/drill/1',
+    network: 'acme',
+    node: 'bank',
+    set: 'bank/3',
+    manifest: digest,
+    signer: digest,
+    startedAt: at,
+    endedAt: at,
+    outcome: 'passed',
+    rtoMilliseconds: 720_000,
     steps: [{ name: 'restore app', milliseconds: 720_000, outcome: 'passed', text: '9 GB' }],
   });
   const undo = 'ledgerhold restore apply plan.json --fenced --undo';
@@ -55,18 +78,24 @@ test('the night of one node has its commands in order, and the times of the last
   });
   const commands = lines.filter((_, index) => lines[index - 1] === '```sh');
   expect(commands).toEqual([
-    ...[
-      'docker compose stop participant',
-      planned.preview,
-      'ledgerhold restore approve plan.json',
-      planned.apply,
-      undo,
-    ],
+    'docker compose stop participant',
+    planned.preview,
+    'ledgerhold restore approve plan.json',
+    planned.apply,
+    undo,
   ]);
   expect(titles(lines)).toEqual([
-    ...['## Do not', '## How long it takes', '## What comes back', '## 1. Stop the node', '## 2. Check'],
-    ...['## 3. Let somebody approve it', '## 4. Restore', '## 5. Start the node', '## 6. Afterwards'],
-    ...['## If it does not run well', '## What is lost'],
+    '## Do not',
+    '## How long it takes',
+    '## What comes back',
+    '## 1. Stop the node',
+    '## 2. Check',
+    '## 3. Let somebody approve it',
+    '## 4. Restore',
+    '## 5. Start the node',
+    '## 6. Afterwards',
+    '## If it does not run well',
+    '## What is lost',
   ]);
   expect(lines).toContain('| restore app | 12 min |');
 });

@@ -3,8 +3,14 @@ import { ebsSteps } from '../../../../src/features/restore/plan/volumes/ebs-step
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
 const volume = {
-  ...{ id: 'vol-0000000a', region: 'eu-central-1', zone: 'eu-central-1a', type: 'gp2', gibibytes: 500, key: KEY },
-  ...{ instance: 'i-00000001', device: '/dev/sdf' },
+  id: 'vol-0000000a',
+  region: 'eu-central-1',
+  zone: 'eu-central-1a',
+  type: 'gp2',
+  gibibytes: 500,
+  key: KEY,
+  instance: 'i-00000001',
+  device: '/dev/sdf',
 };
 
 test('the old EBS volume is detached only after snapshot, key and the new one were seen', () => {

@@ -8,8 +8,13 @@ import { withVolumes } from '../../../../src/features/restore/plan/volumes/steps
 
 const region = 'eu-central-1';
 const captured: EbsVolume = {
-  ...{ id: 'vol-0000000a', region, zone: 'eu-central-1a', type: 'gp2', gibibytes: 500 },
-  ...{ instance: 'i-00000001', device: '/dev/sdf' },
+  id: 'vol-0000000a',
+  region,
+  zone: 'eu-central-1a',
+  type: 'gp2',
+  gibibytes: 500,
+  instance: 'i-00000001',
+  device: '/dev/sdf',
 };
 const facts = {
   [`participant.${VOLUME_FACT}`]: `${region}/snap-00000001`,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
 import { type HaltPorts, startHalted, whileHalted } from '../../../../src/features/backup/capture/halts.ts';
-import type { StoppableService, ServicePorts } from '../../../../src/protocols/fetched.ts';
+import type { ServicePorts, StoppableService } from '../../../../src/protocols/fetched.ts';
 
 const of = { node: 'replica', component: 'state' } as Parameters<typeof whileHalted>[0];
 const failure = new CaptureFailed('it does not', 'Help it.');
@@ -19,7 +19,9 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true }));
 
 /** A service that says what was done to it. */
-function service(fails: Partial<Record<'stop' | 'start', boolean>> = {}): StoppableService & { readonly done: string[] } {
+function service(
+  fails: Partial<Record<'stop' | 'start', boolean>> = {},
+): StoppableService & { readonly done: string[] } {
   const done: string[] = [];
   const doing = (what: 'stop' | 'start') => async () => {
     done.push(`${what}, notes: ${(await readdir(folder)).length}`);
@@ -61,7 +63,8 @@ describe('a service that is stopped for some work', () => {
   });
 
   test('is not stopped by a second run meanwhile', async () => {
-    const [first, second] = [service(), service()];
+    const first = service();
+    const second = service();
     const both = whileHalted(of, first, ports, signal, () => whileHalted(of, second, ports, signal, async () => {}));
     await expect(both).rejects.toMatchObject({ name: 'HaltedElsewhere' });
     expect([first.done, second.done]).toEqual([STOPPED_AND_STARTED, []]);

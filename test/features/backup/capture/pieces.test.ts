@@ -146,7 +146,8 @@ describe('an artifact in pieces', () => {
 
   test('ends all pieces after one has failed, and stores none', async () => {
     const vault = new MemoryVault();
-    const [opened, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const opened = Promise.withResolvers<void>();
+    const closed = Promise.withResolvers<void>();
     const endless = async function* () {
       try {
         for (;;) {
@@ -173,7 +174,8 @@ describe('an artifact in pieces', () => {
   });
 
   test('arrives whole in a second vault', async () => {
-    const [vault, second] = [new MemoryVault(), new MemoryVault()];
+    const vault = new MemoryVault();
+    const second = new MemoryVault();
     await backup(vault, 0, { a: 'aaa', log: 'x' });
     await copyVault(vault, second);
     expect(await proof(second)).toEqual({ status: 'proven', codes: [] });

@@ -34,7 +34,11 @@ function world(
     },
   });
   const ports = {
-    ...{ vault, clock: { now }, signer: keys.signer, holderGone: () => false, protocolNamed: () => protocol },
+    vault,
+    clock: { now },
+    signer: keys.signer,
+    holderGone: () => false,
+    protocolNamed: () => protocol,
     captures: localCaptures(captureOf, () => {}),
   };
   return {

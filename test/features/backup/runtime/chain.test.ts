@@ -78,7 +78,9 @@ describe('a run over a chain', () => {
     const names = (await it.records()).map(({ file }) => file.name);
     expect(names).toEqual(['one-block-0-3.rlp.zst', 'one-block-4-7.rlp.zst', 'two-block-8-9.rlp.zst']);
     const verified = await verifyHistory(CHAIN_NODE, {
-      ...{ vault: it.vault, network: 'acme', depth: 'bytes' },
+      vault: it.vault,
+      network: 'acme',
+      depth: 'bytes',
       trust: await loadTrustedKeys(it.vault, [it.keys.publicKey]),
     });
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
@@ -107,7 +109,9 @@ describe('a run over a chain', () => {
     it.node.chain = await grown(first, 8, branch(2, 1));
     expect((await it.run('three')).sealChain).toMatchObject({ orphaned: 2, head: 9 });
     expect((await it.records()).map(({ file }) => file.name)).toEqual([
-      ...['one-block-0-3.rlp', 'three-block-4-7.rlp', 'three-block-8-9.rlp'],
+      'one-block-0-3.rlp',
+      'three-block-4-7.rlp',
+      'three-block-8-9.rlp',
     ]);
   });
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { defineStep } from '../../../../src/core/step.ts';
-import { type LocalStep, defineLocalStep, createRuntime } from '../../../../src/features/backup/runtime/runtime.ts';
+import { createRuntime, defineLocalStep, type LocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
 
 class Busy extends LedgerholdError {
   override readonly name = 'Busy';
@@ -115,7 +115,10 @@ describe('what a step is given and gives', () => {
     });
     const A = task('a', { Parameters: { 'n.$': '$.n' }, End: true });
     const of = (answer: unknown) =>
-      createRuntime({ definition: machine('A', { A }), steps: { a: defineLocalStep(strict, async () => answer as never) } });
+      createRuntime({
+        definition: machine('A', { A }),
+        steps: { a: defineLocalStep(strict, async () => answer as never) },
+      });
     await expect(of({ ok: true }).run({ n: 1 }, options)).resolves.toMatchObject({ a: { ok: true } });
     await expect(of({ ok: 1 }).run({ n: 1 }, options)).rejects.toMatchObject({ name: 'ContractBroken' });
     await expect(of({ ok: true }).run({ n: 'secret' }, options)).rejects.toMatchObject({
@@ -158,7 +161,9 @@ describe('what a step is given and gives', () => {
 
 describe('a task that takes too long', () => {
   test('is signalled, and has ended before its retry or what a catcher leads to', async () => {
-    let [running, most, calls] = [0, 0, 0];
+    let running = 0;
+    let most = 0;
+    let calls = 0;
     const again = [{ ErrorEquals: ['States.Timeout'], IntervalSeconds: 1, MaxAttempts: 1, BackoffRate: 1 }];
     const definition = machine('A', {
       A: task('a', { TimeoutSeconds: 1, Retry: again, Catch: catchAll, End: true }),
@@ -194,7 +199,8 @@ describe('a Map', () => {
   });
 
   test('never has more items at work than it says, and gives each its own', async () => {
-    let [running, most] = [0, 0];
+    let running = 0;
+    let most = 0;
     const seen: unknown[] = [];
     const work = async ({ item }: Given) => {
       most = Math.max(most, ++running);
@@ -284,7 +290,10 @@ describe('a definition and its steps', () => {
   test('are refused with the contract of another step', () => {
     const run = async () => 1;
     expect(() =>
-      createRuntime({ definition, steps: { a: defineLocalStep(contract('a'), run), b: defineLocalStep(contract('c'), run) } }),
+      createRuntime({
+        definition,
+        steps: { a: defineLocalStep(contract('a'), run), b: defineLocalStep(contract('c'), run) },
+      }),
     ).toThrow('b is given the contract of c');
   });
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { compactLogs } from '../../../../src/features/lightning/log/compact.ts';
-import { listLogFiles, getLogPath } from '../../../../src/features/lightning/log/files.ts';
+import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';

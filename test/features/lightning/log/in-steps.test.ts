@@ -15,7 +15,8 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test('a copy has every byte, whatever is left of the last step', () => {
-  const [from, to] = [join(folder, 'from'), join(folder, 'to')];
+  const from = join(folder, 'from');
+  const to = join(folder, 'to');
   for (const size of [0, 1, 4 * MEGABYTE, 4 * MEGABYTE + 1]) {
     writeFileSync(from, randomBytes(size));
     copyInSteps(from, to);

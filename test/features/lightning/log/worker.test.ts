@@ -7,8 +7,16 @@ const WORKER = 'src/features/lightning/log/worker.ts';
 
 test('the module of the threads has a file of its own in a bundle: a thread runs the whole file', async () => {
   const { metafile } = await build({
-    ...{ absWorkingDir: ROOT, entryPoints: ['src/features/lightning/replica/server.ts'], outdir: 'dist', write: false },
-    ...{ bundle: true, splitting: true, platform: 'node', format: 'esm', packages: 'external', metafile: true },
+    absWorkingDir: ROOT,
+    entryPoints: ['src/features/lightning/replica/server.ts'],
+    outdir: 'dist',
+    write: false,
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    packages: 'external',
+    metafile: true,
   });
   const entries = Object.values(metafile.outputs).map(({ entryPoint }) => entryPoint);
   expect(entries).toContain(WORKER);

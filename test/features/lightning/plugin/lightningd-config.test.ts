@@ -2,7 +2,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { getDatabasePath, getLastOptionValue, readLightningdConfig } from '../../../../src/features/lightning/plugin/lightningd-config.ts';
+import {
+  getDatabasePath,
+  getLastOptionValue,
+  readLightningdConfig,
+} from '../../../../src/features/lightning/plugin/lightningd-config.ts';
 
 describe('the config of lightningd', () => {
   let home: string;
@@ -26,9 +30,9 @@ describe('the config of lightningd', () => {
       folder: join(home, '.lightning/regtest'),
       file: join(home, '.lightning/regtest/config'),
     });
-    expect(['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => getLastOptionValue(config.options, name))).toEqual([
-      ...['given', 'b', '/p', ''],
-    ]);
+    expect(
+      ['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => getLastOptionValue(config.options, name)),
+    ).toEqual(['given', 'b', '/p', '']);
     expect(config.options.find(({ name }) => name === 'important-plugin')?.place).toBe(
       join(home, '.lightning/more/plugins:1'),
     );

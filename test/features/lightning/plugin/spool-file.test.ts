@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import { inspectSpool, Spool, readSpooledRecords } from '../../../../src/features/lightning/plugin/spool.ts';
+import { inspectSpool, readSpooledRecords, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { packStatements } from '../../../../src/features/lightning/statements.ts';
 
 const MANY = 1e6;

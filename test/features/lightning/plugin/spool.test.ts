@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { performHandshake } from '../../../../src/features/lightning/plugin/open-replica.ts';
-import { inspectSpool, getSpoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import { getSpoolFolder, inspectSpool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport } from '../../../../src/features/lightning/ports.ts';
@@ -36,7 +36,8 @@ describe('a node that may go on without its replica', () => {
     policy = { afterMs: 1, maxBytes: MANY };
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
-      const open = async (_life: unknown, report: NodeReport) => performHandshake(await current.connect(), spooling, report);
+      const open = async (_life: unknown, report: NodeReport) =>
+        performHandshake(await current.connect(), spooling, report);
       worker = workerHere({ open, pause: () => sleep(1), spooling });
       return worker;
     };

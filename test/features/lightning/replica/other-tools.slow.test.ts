@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { soon } from '../../../support/processes.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
@@ -52,7 +52,8 @@ describe('where other tools lose a node’s state', () => {
   });
 
   test('the reference plugin and Litestream lose the last writes in a crash', async () => {
-    const [key, own] = [generatePrivateKey(), generatePrivateKey()];
+    const key = generatePrivateKey();
+    const own = generatePrivateKey();
     const options = { folder: join(scratch, 'killed'), key: own, pin: computePin(key) };
     const writes = toyWrites(101);
     let stored = 0;

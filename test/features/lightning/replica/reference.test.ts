@@ -7,7 +7,9 @@ import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReferencePlugin } from './reference-plugin.ts';
 import { ReplicaHere } from './replica-here.ts';
 
-const [STORED, REFUSED, CUT_OFF] = [6, 7, 0];
+const STORED = 6;
+const REFUSED = 7;
+const CUT_OFF = 0;
 
 async function withReference() {
   const [port = 0] = await reserveFreePorts(1);

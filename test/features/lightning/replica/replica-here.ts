@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connectReplica, type Replica, type ReplicaOptions } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import {
   type ReplicaServer,
   type ReplicaServerOptions,

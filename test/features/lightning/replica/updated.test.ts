@@ -13,7 +13,8 @@ test('a replica whose program was replaced keeps writes, and says that it must b
   if (first === undefined || second === undefined) throw new TypeError('no writes');
   await alice.append(first);
   await expect(alice.download('never')).rejects.toMatchObject({
-    ...{ name: 'TargetAway', message: expect.stringContaining('Restart the replica') },
+    name: 'TargetAway',
+    message: expect.stringContaining('Restart the replica'),
   });
   await alice.append(second);
   expect(await alice.newest()).toBe(2);

@@ -32,7 +32,8 @@ function change(file: string, ...statements: readonly string[]): void {
 
 /** As after a kill in the write that follows `version`: its journal, with the file of an older version. */
 function mixed(version: number): string {
-  const [file, old] = [fileOf('killed'), fileOf('mixed')];
+  const file = fileOf('killed');
+  const old = fileOf('mixed');
   copyFileSync(fileOf(version), file);
   copyFileSync(fileOf(OLD), old);
   using database = new DatabaseSync(file);
@@ -104,7 +105,8 @@ describe('a database that is given to a replica', () => {
     await using here = await withWrites(count);
     const file = mixed(NEWEST - 1);
     await expect(upload(here.alice, file)).rejects.toMatchObject({
-      ...{ name: 'WriteRefused', message: expect.stringMatching(`version ${NEWEST - 1}, but other rows in htlcs`) },
+      name: 'WriteRefused',
+      message: expect.stringMatching(`version ${NEWEST - 1}, but other rows in htlcs`),
       remedy: expect.stringContaining('lightning restore'),
     });
     expect(await here.alice.newest()).toBe(count);

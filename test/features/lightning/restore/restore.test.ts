@@ -5,7 +5,11 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import { TargetAway } from '../../../../src/features/lightning/errors.ts';
-import { decideRestore, type RestoreSourceName, type SourceReport } from '../../../../src/features/lightning/restore/decide.ts';
+import {
+  decideRestore,
+  type RestoreSourceName,
+  type SourceReport,
+} from '../../../../src/features/lightning/restore/decide.ts';
 import { type RestoreOptions, restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
 
 describe('what may be restored', () => {
@@ -98,7 +102,10 @@ describe('a restore that is cut off', () => {
     const takeOver = async () => {
       throw new Error('the old node cannot go on now');
     };
-    const damaged = { status: async () => ({ ...status, failure: 'byte 9 does not start a complete write' }), takeOver };
+    const damaged = {
+      status: async () => ({ ...status, failure: 'byte 9 does not start a complete write' }),
+      takeOver,
+    };
     expect(await restore(damaged)).toMatchObject({ kind: 'unknown', places: ['replica'] });
   });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { Spool, getSpoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import type { RestoreSourceName } from '../../../../src/features/lightning/restore/decide.ts';
 import { restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
@@ -51,7 +51,8 @@ describe('a restore of a node that could go on without its replica', () => {
 
   test('asks for its spool, and restores nothing without it', async () => {
     expect(await restore()).toMatchObject({
-      ...{ kind: 'unknown', places: ['spool'] },
+      kind: 'unknown',
+      places: ['spool'],
       why: expect.stringContaining('Bring its folder ledgerhold-spool'),
     });
     expect(await restore('spool')).toMatchObject({ kind: 'gone', why: expect.stringContaining('the spool is lost') });

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
 import type { Link } from '../../../../src/features/lightning/vault/entry.ts';
-import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
 import { readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
+import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { readVaultCheck } from '../../../../src/features/lightning/vault/report.ts';
 import { findResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
@@ -74,8 +74,12 @@ class Shipped implements Disposable {
     const encryption = createAgeEncryption([age.recipient]);
     const writer = { vault: this.vault, node: 'alice', signer, encryption, clock: { now: () => this.now } };
     return {
-      ...{ folder: this.here.folder, writer, signedBy, checkEvery: 24 * HOUR },
-      ...{ warn: (line) => this.warnings.push(line), signal: AbortSignal.any([]) },
+      folder: this.here.folder,
+      writer,
+      signedBy,
+      checkEvery: 24 * HOUR,
+      warn: (line) => this.warnings.push(line),
+      signal: AbortSignal.any([]),
     };
   }
 
@@ -129,7 +133,8 @@ describe('the entries in a vault', () => {
     await shipped.checkLater();
     expect(shipped.warnings[0]).toMatch(message);
     expect(readVaultCheck(shipped.here.folder)?.damage).toEqual({
-      ...{ entries: [expect.stringMatching(message)], foundAt: shipped.now.toISOString() },
+      entries: [expect.stringMatching(message)],
+      foundAt: shipped.now.toISOString(),
       mendedAt: shipped.now.toISOString(),
     });
     expect(await versionIn(shipped.vault, 6)).toBe(5);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { loadOrCreateKey } from '../../../../src/features/lightning/replica/replica-folder.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import type { LogWriter } from '../../../../src/features/lightning/vault/log.ts';
@@ -34,9 +34,19 @@ export class MachinesHere implements AsyncDisposable {
     const key = loadOrCreateKey(folder);
     const writer = await this.writerOf(machine);
     const server = await serveVaultReplica({
-      ...{ folder, key, nodes: new Map([['alice', [computePin(this.#nodeKey)]]]), host: '127.0.0.1', port: 0 },
-      ...{ compactAt: 1e9, verifyEvery: 1e13, shipEvery: 1e9, checkEvery: 1e13, journalSize: 64 * 1024 },
-      ...{ writer, signedBy: await writer.signer.fingerprint(), signal: AbortSignal.any([]) },
+      folder,
+      key,
+      nodes: new Map([['alice', [computePin(this.#nodeKey)]]]),
+      host: '127.0.0.1',
+      port: 0,
+      compactAt: 1e9,
+      verifyEvery: 1e13,
+      shipEvery: 1e9,
+      checkEvery: 1e13,
+      journalSize: 64 * 1024,
+      writer,
+      signedBy: await writer.signer.fingerprint(),
+      signal: AbortSignal.any([]),
       warn: (line) => this.warnings.push(line),
       ...options,
     });

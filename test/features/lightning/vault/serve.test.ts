@@ -59,7 +59,8 @@ describe('a vault that the node waits for', () => {
     expect(await fresh.newest()).toBe(5);
     expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 4), 'instead']);
     await expect(old.append(addsChannel(6))).rejects.toMatchObject({
-      ...{ name: 'WriteRefused', message: expect.stringContaining('another machine has taken over alice') },
+      name: 'WriteRefused',
+      message: expect.stringContaining('another machine has taken over alice'),
     });
     await expect(old.takeOver()).rejects.toMatchObject({ name: 'WriteRefused' });
     expect(await fresh.takeOver()).toBe(2);
@@ -75,7 +76,8 @@ describe('a vault that the node waits for', () => {
   test('lets no node go on alone: a restore would not know of its spool', async () => {
     const replica = await machines.start('old');
     await expect(replica.allowSpool()).rejects.toMatchObject({
-      ...{ name: 'WriteRefused', remedy: expect.stringContaining('--alone-after 0') },
+      name: 'WriteRefused',
+      remedy: expect.stringContaining('--alone-after 0'),
     });
   });
 

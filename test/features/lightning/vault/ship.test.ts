@@ -32,7 +32,11 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const writerTo = (vault: MemoryVault): LogWriter => ({
-  ...{ vault, node: 'alice', signer, encryption: createAgeEncryption([age.recipient]), clock: { now: () => new Date() } },
+  vault,
+  node: 'alice',
+  signer,
+  encryption: createAgeEncryption([age.recipient]),
+  clock: { now: () => new Date() },
 });
 
 /** Ships until the vault has this version. Continues by what is in the vault, as after a restart. */
@@ -107,7 +111,8 @@ describe('a vault beside a replica', () => {
     await using replica = await ReplicaHere.start();
     await using older = await ReplicaHere.start();
     const vault = new MemoryVault();
-    const [alice, bygone] = [await replica.connect(), await older.connect()];
+    const alice = await replica.connect();
+    const bygone = await older.connect();
     for (const write of toyWrites(5)) await alice.append(write);
     for (const write of toyWrites(3)) await bygone.append(write);
     const newest = await shipTo(5, replica, vault);

@@ -33,8 +33,15 @@ interface RealChain {
 
 const drillOf = ({ vault, genesis }: RealChain, binary: string, args: readonly string[], dir: string) =>
   chainDrill('consortium', {
-    ...{ vault, publicKeys: [keys.publicKey], client: 'geth', places: { binary, genesis, args } },
-    ...{ environment: {}, clock: { now: () => new Date() }, elapsed: () => performance.now(), dir, batchBytes: 20_000 },
+    vault,
+    publicKeys: [keys.publicKey],
+    client: 'geth',
+    places: { binary, genesis, args },
+    environment: {},
+    clock: { now: () => new Date() },
+    elapsed: () => performance.now(),
+    dir,
+    batchBytes: 20_000,
   });
 
 async function headOf(node: GethNode, number: number): Promise<RealChain['head']> {
@@ -111,7 +118,8 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const { steps } = JSON.parse(await readFile(join(cwd, 'plan.json'), 'utf8'));
     expect(steps.map(({ run }: { run: string }) => run.split(' ')[0])).toContain('zstd');
     const script = steps.map(({ run }: { run: string }) => run).join('\n');
-    const { status, stderr: said } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env }).ended;
+    const { status, stderr: said } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env })
+      .ended;
     expect([status, said.slice(-500)]).toEqual([0, expect.anything()]);
     const node = await startGeth(binary, join(cwd, 'by hand'), ['--nodiscover', '--maxpeers', '0']);
     expect(await headOf(node, chain.head.number)).toEqual(chain.head);

@@ -108,7 +108,7 @@ describe('a custom-format dump', () => {
   test('is damaged if anything follows', async () => {
     const bytes = writeArchive(shelf);
     await expect(read(Buffer.concat([bytes, Buffer.from([0])]))).rejects.toThrow(/block of type 0/);
-    const [again] = [writeArchive({ ...shelf, entries: shelf.entries.slice(5, 6) }).subarray(-20)];
+    const again = writeArchive({ ...shelf, entries: shelf.entries.slice(5, 6) }).subarray(-20);
     await expect(read(Buffer.concat([bytes, again ?? bytes]))).rejects.toThrow(DumpDamaged);
   });
 

@@ -67,7 +67,8 @@ const archive = (compression: 'none' | 'gzip' | 'zstd'): Buffer =>
   });
 
 /** Lines around the dump of a database. They do not belong to it, because another one may follow. */
-const [BEGIN, END] = ['--\n-- PostgreSQL database dump\n', '--\n\n'];
+const BEGIN = '--\n-- PostgreSQL database dump\n';
+const END = '--\n\n';
 
 const sql = Buffer.from(
   [
@@ -96,7 +97,8 @@ test.each([
 });
 
 test('a dump for the vault is refused if one bit has changed in a table that shows no position', async () => {
-  const [file, bytes] = [join(folder, 'given'), archive('gzip')];
+  const file = join(folder, 'given');
+  const bytes = archive('gzip');
   const options = { queries: [], environment: process.env, signal: new AbortController().signal };
   await writeFile(file, bytes);
   expect(await readGivenDump(file, options)).toMatchObject({ reading: { summary: { bytes: bytes.length } } });

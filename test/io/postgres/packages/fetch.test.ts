@@ -6,7 +6,11 @@ import { zstdCompressSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { configureProxyFromEnv } from '../../../../src/aws/proxy-handler.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
-import { fetchPostgres, type PostgresRelease, selectPostgresRelease } from '../../../../src/io/postgres/packages/fetch.ts';
+import {
+  fetchPostgres,
+  type PostgresRelease,
+  selectPostgresRelease,
+} from '../../../../src/io/postgres/packages/fetch.ts';
 import { CONDA_PACKAGES } from '../../../../src/io/postgres/packages/pinned.ts';
 import { forwardProxy } from '../../../support/forward-proxy.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';

@@ -6,24 +6,32 @@ import type { ServerFacts } from '../../../../src/io/postgres/servers/facts.ts';
 
 const nowhere = { start: 0, end: 0 };
 const entry = (id: number, kind: string, tag: string, rest: Partial<TocEntry> = {}): TocEntry => ({
-  ...{
-    id,
-    kind,
-    tag,
-    hasData: false,
-    section: 'before',
-    schema: '',
-    sql: `CREATE ${kind} ${tag};\n`,
-    drop: '',
-    copy: '',
-  },
-  ...{ tablespace: null, accessMethod: null, owner: 'node', needs: [], file: null, ...rest },
+  id,
+  kind,
+  tag,
+  hasData: false,
+  section: 'before',
+  schema: '',
+  sql: `CREATE ${kind} ${tag};\n`,
+  drop: '',
+  copy: '',
+  tablespace: null,
+  accessMethod: null,
+  owner: 'node',
+  needs: [],
+  file: null,
+  ...rest,
   at: { ...nowhere, sql: nowhere, tablespace: nowhere },
 });
 
 const facts = (superuser: boolean, roles = ['node', 'postgres']): ServerFacts => ({
-  ...{ version: 15, user: superuser ? 'postgres' : 'node', superuser, mayCreateDatabases: true, icu: false },
-  ...{ mayCreateRoles: false, settings: new Set(['search_path', 'datestyle']) },
+  version: 15,
+  user: superuser ? 'postgres' : 'node',
+  superuser,
+  mayCreateDatabases: true,
+  icu: false,
+  mayCreateRoles: false,
+  settings: new Set(['search_path', 'datestyle']),
   roles: new Map(roles.map((role) => [role, { superuser: role === 'postgres', within: superuser || role === 'node' }])),
   tablespaces: new Map([['fast', false]]),
   extensions: new Map([
@@ -53,7 +61,9 @@ describe('what a restore will leave out', () => {
       'PUBLICATION all: only a superuser may create it',
     ]);
     expect(missing).toEqual([]);
-    expect(predictOmissions(entries, none, facts(true)).leftOut.map(({ what }) => what)).toEqual(['EXTENSION timescaledb']);
+    expect(predictOmissions(entries, none, facts(true)).leftOut.map(({ what }) => what)).toEqual([
+      'EXTENSION timescaledb',
+    ]);
   });
 
   test('is no longer left out but refused where rows need it, with the first cause', () => {
@@ -104,18 +114,18 @@ COMMENT ON VIEW map IS 'x';`,
 
   test('has the settings and default permissions that the user may not give', () => {
     const statements = [
-      ...['ALTER DATABASE old SET "DateStyle" TO \'ISO\';', "ALTER DATABASE old SET log_statement TO 'ddl';"],
-      ...[
-        "ALTER ROLE node IN DATABASE old SET search_path TO 'a';",
-        "ALTER ROLE postgres IN DATABASE old SET x.y TO 'a';",
-      ],
+      'ALTER DATABASE old SET "DateStyle" TO \'ISO\';',
+      "ALTER DATABASE old SET log_statement TO 'ddl';",
+      "ALTER ROLE node IN DATABASE old SET search_path TO 'a';",
+      "ALTER ROLE postgres IN DATABASE old SET x.y TO 'a';",
     ];
     const database = { owner: 'node', name: 'old', form: new Map(), comment: undefined, statements };
     const defaults = entry(1, 'DEFAULT ACL', 'DEFAULT PRIVILEGES FOR TABLES', { owner: 'postgres', section: 'after' });
     const replaced = { database, name: 'new', owner: 'node' };
     const { leftOut } = predictOmissions([defaults], replaced, facts(false));
     expect(leftOut.map(({ what }) => what)).toEqual([
-      ...['DEFAULT ACL DEFAULT PRIVILEGES FOR TABLES', "the database's setting log_statement"],
+      'DEFAULT ACL DEFAULT PRIVILEGES FOR TABLES',
+      "the database's setting log_statement",
       "the database's setting x.y of postgres",
     ]);
     expect(leftOut[1]?.make).toBe(`ALTER DATABASE "new" SET log_statement TO 'ddl';`);
@@ -130,7 +140,9 @@ COMMENT ON VIEW map IS 'x';`,
       'postgres as the owner of one object: ALTER TABLE "b" OWNER TO "postgres";',
     ]);
     const owned = { database: 'CREATE DATABASE app OWNER ledger TEMPLATE template0;' };
-    expect(listPreflightItems(owned, facts(false), 'app').map(({ make }) => make)).toEqual(['GRANT "ledger" TO "node";']);
+    expect(listPreflightItems(owned, facts(false), 'app').map(({ make }) => make)).toEqual([
+      'GRANT "ledger" TO "node";',
+    ]);
     expect(listPreflightItems(owned, facts(true), 'app')).toEqual([]);
   });
 });
@@ -145,8 +157,11 @@ describe('what a plan foresees by a receipt', () => {
   test('is what to run before, and what to make afterwards', () => {
     const told = listPreflightItems(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
     expect(told.map(({ when, what }) => `${when}: ${what}`)).toEqual([
-      ...['before: the permission CREATEDB', 'before: the role auditor', "before: the sort order of icu ('en-US')"],
-      ...["before: the database's tablespace fast", 'after: EXTENSION pg_stat_statements'],
+      'before: the permission CREATEDB',
+      'before: the role auditor',
+      "before: the sort order of icu ('en-US')",
+      "before: the database's tablespace fast",
+      'after: EXTENSION pg_stat_statements',
     ]);
     expect(told[0]?.make).toBe('ALTER ROLE "node" CREATEDB;');
     expect(told[3]?.make).toContain('GRANT CREATE ON TABLESPACE "fast" TO "node";');
@@ -154,20 +169,29 @@ describe('what a plan foresees by a receipt', () => {
 
   test('is what a missing role had beside its name, and what no dump holds, whoever restores', () => {
     const roles = [
-      ...['CREATE ROLE app LOGIN;', 'CREATE ROLE node LOGIN;', 'CREATE ROLE postgres;'],
-      ...['GRANT node TO app;', 'GRANT postgres TO node;', 'ALTER ROLE app SET search_path TO ledger;'],
+      'CREATE ROLE app LOGIN;',
+      'CREATE ROLE node LOGIN;',
+      'CREATE ROLE postgres;',
+      'GRANT node TO app;',
+      'GRANT postgres TO node;',
+      'ALTER ROLE app SET search_path TO ledger;',
     ];
     const undumped = "CREATE SUBSCRIPTION feed CONNECTION '…' PUBLICATION everything;";
     const told = listPreflightItems({ roles: roles.join('\n'), undumped }, facts(true), 'app');
     expect(told.map(({ make }) => make)).toEqual([
-      ...['CREATE ROLE app LOGIN;', 'GRANT node TO app;', 'ALTER ROLE app SET search_path TO ledger;', undumped],
+      'CREATE ROLE app LOGIN;',
+      'GRANT node TO app;',
+      'ALTER ROLE app SET search_path TO ledger;',
+      undumped,
     ]);
     expect(told.at(-1)).toMatchObject({ when: 'after', what: 'SUBSCRIPTION feed' });
   });
 
   test('names every role where the server does not answer, and nothing by an older receipt', () => {
     expect(listPreflightItems(notes, undefined, 'app').map(({ what }) => what)).toEqual([
-      ...['the role auditor', 'the role node', 'EXTENSION pg_stat_statements'],
+      'the role auditor',
+      'the role node',
+      'EXTENSION pg_stat_statements',
     ]);
     expect(listPreflightItems({}, undefined, 'app')).toEqual([]);
     expect(listPreflightItems({}, facts(true), 'app')).toEqual([]);

@@ -8,7 +8,7 @@ import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { createFactsQuerier, beginSnapshot } from '../../../../src/io/postgres/sessions/query-facts.ts';
+import { beginSnapshot, createFactsQuerier } from '../../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { cut } from '../../../support/bytes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';

@@ -1,8 +1,8 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { computeBlockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
-import { type HashRule, getCandidateHashRules } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { toHex, type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { getCandidateHashRules, type HashRule } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { createKeccak256, type Keccak, toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockLayout, readHeader } from '../../../../src/protocols/ethereum/blocks/layout.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 
@@ -26,8 +26,21 @@ function header({
   extra: Uint8Array;
 }): Uint8Array {
   const fields: Input[] = [
-    ...[zeros(32), zeros(32), zeros(20), zeros(32), zeros(32), zeros(32), zeros(256), 0, number],
-    ...[0, 0, 0, extra, mix, zeros(8)],
+    zeros(32),
+    zeros(32),
+    zeros(20),
+    zeros(32),
+    zeros(32),
+    zeros(32),
+    zeros(256),
+    0,
+    number,
+    0,
+    0,
+    0,
+    extra,
+    mix,
+    zeros(8),
   ];
   return RLP.encode(fields);
 }
@@ -35,7 +48,9 @@ function header({
 function hashBy(encoded: Uint8Array, rule?: HashRule): string {
   const layout = createBlockLayout();
   readHeader(encoded, 0, encoded.length, layout);
-  return toHex(computeBlockHash(encoded, layout, rule ?? getCandidateHashRules(encoded, layout, 'auto')[0] ?? 'keccak', keccak));
+  return toHex(
+    computeBlockHash(encoded, layout, rule ?? getCandidateHashRules(encoded, layout, 'auto')[0] ?? 'keccak', keccak),
+  );
 }
 
 function rules(encoded: Uint8Array): readonly HashRule[] {

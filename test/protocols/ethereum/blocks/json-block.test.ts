@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import { createBlockRebuilder, type RebuildBlock } from '../../../../src/protocols/ethereum/blocks/json-block.ts';
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
+import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import { blockJson, ommerJson } from '../../../fakes/chain/block-json.ts';
 import { chainOf } from '../../../fakes/chain/blocks.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';
@@ -38,7 +38,9 @@ const FEES: Input[] = [1337, 0, 1, 2, ...CALL, ACCESS];
 const legacy = (v: number, to: Uint8Array = zeros(20, 9)): Input => [7, 0, 21_000, to, 0, zeros(64, 1), v, 1, 200];
 
 const EVERY_FORM: Input[] = [
-  ...[legacy(27), legacy(2710), legacy(28, zeros(0))],
+  legacy(27),
+  legacy(2710),
+  legacy(28, zeros(0)),
   typed(1, [1337, 1, 2, ...CALL, ACCESS, ...SIGNED]),
   typed(2, [...FEES, ...SIGNED]),
   typed(3, [...FEES, 9, [zeros(32, 1)], ...SIGNED]),

@@ -1,8 +1,12 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { keccak as theirs } from 'hash-wasm';
-import { toHex, type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { BLOCK_BYTES, INPUT_BYTES, computeRoundConstants } from '../../../../src/protocols/ethereum/blocks/keccak-module.ts';
+import { createKeccak256, type Keccak, toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import {
+  BLOCK_BYTES,
+  computeRoundConstants,
+  INPUT_BYTES,
+} from '../../../../src/protocols/ethereum/blocks/keccak-module.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { toItemIndex, getKeyNibble, countKeyNibbles } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
-import { type ListRoot, createListRootHasher } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
+import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { countKeyNibbles, getKeyNibble, toItemIndex } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
+import { createListRootHasher, type ListRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
 import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 import { listRootOf } from '../../../support/chain/writer.ts';

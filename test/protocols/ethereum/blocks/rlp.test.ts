@@ -2,11 +2,11 @@ import { type Input, RLP } from '@ethereumjs/rlp';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import {
-  readRlpInteger,
   findItemEnd,
+  getPayloadStart,
   readItemLength,
   readItemOffsets,
-  getPayloadStart,
+  readRlpInteger,
   writeRlpPrefix,
 } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { RlpInvalid } from '../../../../src/protocols/ethereum/errors.ts';
@@ -69,7 +69,8 @@ describe('a list', () => {
 
   // What recurses would end in a stack overflow.
   test('may be nested a million deep in an item that is only passed over', () => {
-    let [depth, length] = [0, 0];
+    let depth = 0;
+    let length = 0;
     const deep = Buffer.alloc(5_000_000, 0xc0);
     let at = deep.length;
     for (; depth < 1_000_000; depth++) {

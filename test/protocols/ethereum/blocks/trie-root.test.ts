@@ -16,7 +16,9 @@ describe('the root of a trie', () => {
       fc.asyncProperty(entries, async (all) => {
         const trie = new MerklePatriciaTrie();
         for (const each of all) await trie.put(each.key, each.value);
-        expect(Buffer.from(computeTrieRoot(all, keccak)).toString('hex')).toBe(Buffer.from(trie.root()).toString('hex'));
+        expect(Buffer.from(computeTrieRoot(all, keccak)).toString('hex')).toBe(
+          Buffer.from(trie.root()).toString('hex'),
+        );
       }),
       { numRuns: 60 },
     );

@@ -6,7 +6,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
-import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
 import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';

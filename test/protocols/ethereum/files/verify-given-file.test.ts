@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { TarEntryRefused } from '../../../../src/io/compression/tar.ts';
-import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { OtherForm } from '../../../../src/protocols/ethereum/files/other-formats.ts';
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import type { ChainFileReport } from '../../../../src/protocols/ethereum/report.ts';
@@ -175,7 +175,11 @@ describe('a tar archive', () => {
     ['a device', { name: 'device', type: '3' }, 'neither a file nor a folder'],
     ['a text', { name: 'README', bytes: Buffer.from('Read me.') }, 'is text'],
     ['an archive', { name: 'b.tar', bytes: writeTar([{ name: 'c' }]) }, 'a tar archive in another one'],
-    ['bytes beside a file', { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') }, 'unsupported attribute "comment"'],
+    [
+      'bytes beside a file',
+      { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') },
+      'unsupported attribute "comment"',
+    ],
   ])('with %s is refused', async (_what, entry, text) => {
     const refused = verify('a.tar', writeTar([...two(), entry]));
     await expect(refused).rejects.toThrow(TarEntryRefused);
@@ -213,7 +217,9 @@ describe('a file in bzip2', () => {
   });
 
   test('may have several parts, but no empty one', async () => {
-    const [one, other, empty] = [bzip2(blocks(0, 3)), bzip2(blocks(3, 6)), bzip2(Buffer.of())];
+    const one = bzip2(blocks(0, 3));
+    const other = bzip2(blocks(3, 6));
+    const empty = bzip2(Buffer.of());
     expect(problems(await verify('a.rlp.bz2', Buffer.concat([one, other])))).toBe('');
     for (const parts of [
       [one, other, empty],

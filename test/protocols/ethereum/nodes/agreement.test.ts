@@ -31,7 +31,11 @@ const failing = (name: string): ChainNode => ({
 });
 
 const asked = (monitor: ChainNode, validators: readonly ChainNode[], more: Partial<AgreementProps> = {}) => ({
-  ...{ monitor, validators, rule: 'all' as const, clock, patienceMs: 50 },
+  monitor,
+  validators,
+  rule: 'all' as const,
+  clock,
+  patienceMs: 50,
   ...more,
 });
 

@@ -308,7 +308,10 @@ describe('what a node says of its chain', () => {
     watched.fake.plan(internal, { answers: 'reversed' }, internal);
     expect(await watched.node.fetchFinalized()).toBeUndefined();
     expect(watched.fake.requests.map(([call]) => call?.params[0])).toEqual([
-      ...['finalized', 'finalized', 'latest', 'finalized'],
+      'finalized',
+      'finalized',
+      'latest',
+      'finalized',
     ]);
   });
 
@@ -332,7 +335,10 @@ describe('what a node says of its chain', () => {
     await using watched = await world();
     watched.fake.plan({ answers: 'reversed' });
     expect(await watched.node.fetchHashes([LAST, 0, 5, COUNT])).toEqual([
-      ...[chain.hashes[LAST], chain.hashes[0], chain.hashes[5], undefined],
+      chain.hashes[LAST],
+      chain.hashes[0],
+      chain.hashes[5],
+      undefined,
     ]);
     expect(watched.fake.requests).toHaveLength(1);
     expect(await watched.node.fetchHashes([])).toEqual([]);

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
+import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { findGenesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
@@ -19,15 +19,13 @@ describe('a genesis file', () => {
   const EMPTY = '56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421';
   const block = encodeRlp([header(EMPTY), [], []]);
   const genesis = {
-    ...{
-      config: {},
-      difficulty: '0x1',
-      gasLimit: '4700000',
-      timestamp: 95,
-      nonce: '0x42',
-      extraData: '0xABcd',
-      alloc: {},
-    },
+    config: {},
+    difficulty: '0x1',
+    gasLimit: '4700000',
+    timestamp: 95,
+    nonce: '0x42',
+    extraData: '0xABcd',
+    alloc: {},
   };
 
   test('that makes the block is told so, in whatever way it writes numbers and names', () => {

@@ -7,7 +7,7 @@ import { createLastBlockTracker } from '../../../../src/protocols/ethereum/block
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
 import { buildImportGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
-import { groupImportBatches, buildManualRestoreSteps } from '../../../../src/protocols/ethereum/restore/restore.ts';
+import { buildManualRestoreSteps, groupImportBatches } from '../../../../src/protocols/ethereum/restore/restore.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
@@ -19,7 +19,10 @@ const planned = (start: number, end: number, compression: FileCompression, block
 
 const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vault') =>
   buildManualRestoreSteps({
-    ...{ client, files, work: '/scratch', getObjectLocation: (key) => `${vault}/${key}` },
+    client,
+    files,
+    work: '/scratch',
+    getObjectLocation: (key) => `${vault}/${key}`,
     places: { binary: client === 'besu' ? 'besu' : 'geth', datadir: '/my data', genesis: 'genesis.json', args: [] },
   }).map(({ run }) => run);
 
@@ -112,10 +115,8 @@ describe('the genesis to import with', () => {
   });
 
   test('keeps the transitions that are there, and all in the order of their blocks', () => {
-    const [early, late] = [
-      { block: 3, contractsizelimit: 64 },
-      { block: 20, blockperiodseconds: 2 },
-    ];
+    const early = { block: 3, contractsizelimit: 64 };
+    const late = { block: 20, blockperiodseconds: 2 };
     const { genesis } = buildImportGenesis({ config: { istanbul: { testQBFTBlock: 9 }, transitions: [early, late] } });
     const transitions = [early, { block: 9, algorithm: 'qbft' }, late];
     expect(genesis).toMatchObject({ config: { transitions } });

@@ -2,7 +2,10 @@ import { expect, test } from '@jest/globals';
 import { members, proveSealed, type Sealing, sealedChain } from '../../../support/chain/sealed-chain.ts';
 
 const CONFIG: Readonly<Record<Sealing, object>> = {
-  ...{ qbft: { qbft: {} }, ibft: { ibft: {} }, ibft2: { ibft2: {} }, clique: { clique: {} } },
+  qbft: { qbft: {} },
+  ibft: { ibft: {} },
+  ibft2: { ibft2: {} },
+  clique: { clique: {} },
 };
 
 /** Hashes alone leave out the last header, the round and the seals. */

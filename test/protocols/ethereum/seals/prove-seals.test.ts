@@ -17,7 +17,10 @@ beforeAll(async () => {
 });
 
 const CONFIG: Readonly<Record<Sealing, object>> = {
-  ...{ qbft: { qbft: {} }, ibft: { ibft: {} }, ibft2: { ibft2: {} }, clique: { clique: {} } },
+  qbft: { qbft: {} },
+  ibft: { ibft: {} },
+  ibft2: { ibft2: {} },
+  clique: { clique: {} },
 };
 const PROTOCOLS = Object.keys(CONFIG) as Sealing[];
 
@@ -65,7 +68,8 @@ describe('the seals of a chain', () => {
   });
 
   test('of Clique: a signer that does not wait, and one that is a stranger', async () => {
-    const [one, other] = [{ proposer: a as Member }, { proposer: b as Member }];
+    const one = { proposer: a as Member };
+    const other = { proposer: b as Member };
     expect((await prove('clique', [one, other, one])).problems).toMatchObject([
       { error: 'SealsWrong', block: 3, text: `${a?.name} sealed block 1 and may seal again 3 blocks later` },
     ]);
@@ -92,11 +96,9 @@ describe('votes', () => {
     const { problems, ranges } = await prove(protocol, changing(protocol !== 'clique'));
     expect(problems).toEqual([]);
     expect(ranges.map(({ from, to, validators }) => [from, to, validators?.length])).toEqual([
-      ...[
-        [1, 3, 4],
-        [4, 6, 5],
-        [7, 7, 4],
-      ],
+      [1, 3, 4],
+      [4, 6, 5],
+      [7, 7, 4],
     ]);
   });
 
@@ -112,7 +114,8 @@ describe('votes', () => {
     const validators = [a, b, e] as Member[];
     expect((await prove('qbft', [{}, { validators }])).problems).toMatchObject([
       {
-        ...{ error: 'ValidatorsWrong', block: 2 },
+        error: 'ValidatorsWrong',
+        block: 2,
         text: `it lists ${e?.name}, not voted in; it leaves out ${c?.name}, ${d?.name}, not voted out`,
       },
     ]);
@@ -205,10 +208,8 @@ describe('what a genesis says', () => {
     const { problems, ranges } = await prove('ibft', blocks, { istanbul: { testQBFTBlock: 3 } });
     expect(problems).toEqual([]);
     expect(ranges.map(({ from, to, protocol }) => [from, to, protocol])).toEqual([
-      ...[
-        [1, 2, 'ibft'],
-        [3, 4, 'qbft'],
-      ],
+      [1, 2, 'ibft'],
+      [3, 4, 'qbft'],
     ]);
   });
 });

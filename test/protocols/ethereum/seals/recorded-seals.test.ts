@@ -26,7 +26,12 @@ describeWithRecordings('the seals of recorded chains', () => {
     expect(problems).toEqual([]);
     expect(ranges).toMatchObject([
       {
-        ...{ from: 1, to: last, protocol: chain, quorum: 3, least: 3, most: 3 },
+        from: 1,
+        to: last,
+        protocol: chain,
+        quorum: 3,
+        least: 3,
+        most: 3,
         validators: validators.map((name) => name.toLowerCase()).toSorted(),
       },
     ]);

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { createBlockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { readSeals } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
 import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
@@ -30,7 +30,8 @@ const both = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1): (string
 describeWithNative(() => {
   test('and WebAssembly refuse the same signatures', () => {
     const hash = randomBytes(32);
-    const [zero, most] = [new Uint8Array(64), new Uint8Array(64).fill(255)];
+    const zero = new Uint8Array(64);
+    const most = new Uint8Array(64).fill(255);
     for (const signature of [zero, most, ...Array.from({ length: 20 }, () => randomBytes(64))]) {
       const [one, other] = both(hash, signature, 0);
       expect(other).toBe(one);

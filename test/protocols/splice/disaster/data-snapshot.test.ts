@@ -20,7 +20,9 @@ const unsafe = { user: 'administrator', audience: 'https://canton.network.global
 
 const nodeAt = ({ url }: SpliceValidator, more: object = {}): SpliceNode =>
   SpliceNode.parse({
-    ...{ name: 'validator-1', protocol: 'splice', identities: { url, auth: { unsafe } } },
+    name: 'validator-1',
+    protocol: 'splice',
+    identities: { url, auth: { unsafe } },
     components: { participant: { postgres: { url: { env: 'DB' } } } },
     ...more,
   });
@@ -44,7 +46,8 @@ describe('a migration dump in an answer', () => {
       for (let at = 0; at < body.length; at += size) yield Buffer.from(body.subarray(at, at + size));
     }
     const passed: Buffer[] = [];
-    for await (const piece of extractMigrationDump(pieces(), refuse, (found) => (facts = found))) passed.push(Buffer.from(piece));
+    for await (const piece of extractMigrationDump(pieces(), refuse, (found) => (facts = found)))
+      passed.push(Buffer.from(piece));
     return { dump: Buffer.concat(passed).toString(), facts };
   }
 

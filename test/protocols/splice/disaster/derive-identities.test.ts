@@ -19,7 +19,9 @@ const testRecorded = fixtures === undefined ? test.skip : test;
 
 const nodeWith = (more: object = {}): SpliceNode =>
   SpliceNode.parse({
-    ...{ name: 'validator-1', protocol: 'splice', identities: { keptElsewhere: 'nowhere' } },
+    name: 'validator-1',
+    protocol: 'splice',
+    identities: { keptElsewhere: 'nowhere' },
     components: { participant: { postgres: { url: { env: 'DB' } } } },
     ...more,
   });
@@ -36,14 +38,23 @@ const keyOf = (kind: 'public' | 'secret', name: string): string => `${kind} key 
 const transaction = (id: number, type: string, more: FactRow = {}): [string, FactRow] => [
   'common_topology_transactions',
   {
-    ...{ id: String(id), store_id: '7', transaction_type: type, namespace: NAMESPACE, is_proposal: 'f' },
-    ...{ rejection_reason: null, sequenced: '1000001', valid_from: '1000001', valid_until: null },
+    id: String(id),
+    store_id: '7',
+    transaction_type: type,
+    namespace: NAMESPACE,
+    is_proposal: 'f',
+    rejection_reason: null,
+    sequenced: '1000001',
+    valid_from: '1000001',
+    valid_until: null,
     instance: bytea(`<${id} ${PARTICIPANT}>`),
     ...more,
   },
 ];
 
-const [DELEGATION, OWNER_TO_KEY, VETTED_PACKAGES] = ['1', '4', '8'];
+const DELEGATION = '1';
+const OWNER_TO_KEY = '4';
+const VETTED_PACKAGES = '8';
 const OWN_KEYS = transaction(2, OWNER_TO_KEY);
 
 type Rows = readonly (readonly [string, FactRow])[];
@@ -53,7 +64,8 @@ const participant = (transactions: Rows = [OWN_KEYS], key: FactRow = {}): Rows =
   ['common_node_id', { identifier: 'alice', namespace: NAMESPACE }],
   ['common_static_strings', { id: '7', string: 'Authorized', source: '3' }],
   ...KEYS.flatMap((name): Rows => {
-    const [key_id, purpose] = [`fingerprint-of-${name}`, name === 'encryption' ? '1' : '0'];
+    const key_id = `fingerprint-of-${name}`;
+    const purpose = name === 'encryption' ? '1' : '0';
     const data = (kind: 'public' | 'secret') => bytea(`\n\x64${keyOf(kind, name)}\x10\x1e`);
     return [
       ['common_crypto_public_keys', { key_id, purpose, name, data: data('public') }],
@@ -85,7 +97,10 @@ describe('splice derive-identities', () => {
     return { ...world.ports(options), readDumpRows: unused, readDatabaseRows: unused, ...more };
   };
   const derive = async (databases: Readonly<Record<string, Rows>>, node = nodeWith()) => {
-    await deriveIdentities.run(node, ports({ from: 'x.dump', to: 'x.json' }, { readDumpRows: () => rowsOf(databases) }));
+    await deriveIdentities.run(
+      node,
+      ports({ from: 'x.dump', to: 'x.json' }, { readDumpRows: () => rowsOf(databases) }),
+    );
     return JSON.parse(await readFile(join(world.folder, 'x.json'), 'utf8')) as IdentitiesDump;
   };
   const snapshotOf = async (transactions: Rows): Promise<string> =>
@@ -104,7 +119,10 @@ describe('splice derive-identities', () => {
     const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
     expect(topology.includes(id)).toBe(true);
     expect(keys.map(({ name }) => name?.replace('participant1-', '')).toSorted()).toEqual([
-      ...['encryption', 'namespace', 'sequencer-auth', 'signing'],
+      'encryption',
+      'namespace',
+      'sequencer-auth',
+      'signing',
     ]);
     for (const key of keys) {
       const pair = Buffer.from('keyPair' in key ? key.keyPair : '', 'base64');
@@ -228,7 +246,9 @@ describe('splice derive-identities', () => {
     });
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
       readDumpRows(dump, tables, { environment: process.env });
-    const error = await failureOf(deriveIdentities.run(nodeWith(), ports({}, { openComponent: captured, readDumpRows: dumped })));
+    const error = await failureOf(
+      deriveIdentities.run(nodeWith(), ports({}, { openComponent: captured, readDumpRows: dumped })),
+    );
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', remedy: expect.stringContaining('new instance') });
   });
 });

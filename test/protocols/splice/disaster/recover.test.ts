@@ -11,7 +11,8 @@ import { modeOf, type VerbWorld, verbWorld } from '../../../support/verb-ports.t
 
 const nodeWith = (more: object = {}): SpliceNode =>
   SpliceNode.parse({
-    ...{ name: 'validator-1', protocol: 'splice' },
+    name: 'validator-1',
+    protocol: 'splice',
     identities: {
       url: 'http://wallet.localhost/api/validator',
       auth: { unsafe: { user: 'administrator', audience: 'https://canton.network.global' } },

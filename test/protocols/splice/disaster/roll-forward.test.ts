@@ -9,7 +9,8 @@ import { rows } from '../../../support/sets/canton-facts.ts';
 import { type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';
 
 const LOGICAL = `global-domain::1220${'cd'.repeat(32)}`;
-const [OLD, NEW] = [`${LOGICAL}::35-1`, `${LOGICAL}::36-2`];
+const OLD = `${LOGICAL}::35-1`;
+const NEW = `${LOGICAL}::36-2`;
 
 /** Validator and Scan of a network; `successor` is what Scan announces, or its status. */
 const network = ({ successor, version = '0.6.14' }: { successor?: string | number; version?: string }) =>
@@ -25,7 +26,9 @@ const network = ({ successor, version = '0.6.14' }: { successor?: string | numbe
 
 const nodeIn = ({ origin }: Loopback): SpliceNode =>
   SpliceNode.parse({
-    ...{ name: 'validator-1', protocol: 'splice', scan: origin },
+    name: 'validator-1',
+    protocol: 'splice',
+    scan: origin,
     identities: { url: `${origin}/api/validator`, auth: { unsafe: { user: 'u', audience: 'a' } } },
     components: { participant: { postgres: { url: { env: 'DB' } } } },
   });

@@ -133,7 +133,9 @@ function samePlan(
   const same = files.every(({ key, file }, n) => {
     const record = records[n];
     return (
-      record !== undefined && getChainFileKey(record.node, record.file.name) === key && record.file.sha256 === file.sha256
+      record !== undefined &&
+      getChainFileKey(record.node, record.file.name) === key &&
+      record.file.sha256 === file.sha256
     );
   });
   return same && end?.number === head.number && end.hash === head.hash;

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import { Instant, formatSetId } from '../../../../core/names.ts';
+import { formatSetId, Instant } from '../../../../core/names.ts';
 import type { Clock } from '../../../../core/ports.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
@@ -39,7 +39,9 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
   const startedAt = instant(options.clock);
   const began = options.elapsed();
   const { vault, seq: wanted } = options;
-  const head = await (wanted === undefined ? readHeadManifest(vault, HISTORY, node) : readSealedManifest(vault, HISTORY, node, wanted));
+  const head = await (wanted === undefined
+    ? readHeadManifest(vault, HISTORY, node)
+    : readSealedManifest(vault, HISTORY, node, wanted));
   if (head === undefined) throw new NoSuchSet(`of the chain ${node}`, []);
   const steps: DrillStep[] = [];
   const attempt = stepper(steps, options);
@@ -48,8 +50,14 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
   if (records !== undefined) await rehearse(records, { ...options, places }, attempt);
   return {
     format: 'ledgerhold/drill/1',
-    ...{ network, node: head.value.node, set: formatSetId(node, seq), manifest: head.sha256 },
-    ...{ startedAt, endedAt: instant(options.clock), outcome: worst(steps), steps },
+    network,
+    node: head.value.node,
+    set: formatSetId(node, seq),
+    manifest: head.sha256,
+    startedAt,
+    endedAt: instant(options.clock),
+    outcome: worst(steps),
+    steps,
     rtoMilliseconds: steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0),
   };
 }

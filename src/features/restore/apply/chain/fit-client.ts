@@ -1,6 +1,10 @@
 import { startProgram } from '../../../../io/postgres/program.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { LAST_PRE_POS_GETH, needsOldGeth, requiresProofOfStake } from '../../../../protocols/ethereum/restore/geth-versions.ts';
+import {
+  LAST_PRE_POS_GETH,
+  needsOldGeth,
+  requiresProofOfStake,
+} from '../../../../protocols/ethereum/restore/geth-versions.ts';
 import { findClient } from './client.ts';
 import { ClientTooNew } from './errors.ts';
 import { readGenesis } from './restore.ts';
@@ -31,6 +35,7 @@ export async function fitClient(
   const binary = await findClient(named, environment);
   if (client !== 'geth' || !needsOldGeth(await readGenesis(genesis))) return binary;
   const version = await gethVersion(binary, environment);
-  if (version !== undefined && requiresProofOfStake(version)) throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
+  if (version !== undefined && requiresProofOfStake(version))
+    throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
   return binary;
 }

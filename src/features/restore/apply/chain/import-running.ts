@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
-import { toHexQuantity, isMethodUnavailable } from '../../../../protocols/ethereum/clients.ts';
+import { isMethodUnavailable, toHexQuantity } from '../../../../protocols/ethereum/clients.ts';
 import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { type ChainClient, MACHINE_FAULT } from './client.ts';
 import { ClientFailed, ImportRefused } from './errors.ts';

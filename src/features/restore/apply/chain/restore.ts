@@ -1,8 +1,8 @@
 import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { formatBytes } from '../../../../core/format-bytes.ts';
 import { type BlockRef, type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { decodeText } from '../../../../core/decode-text.ts';
+import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';

@@ -7,7 +7,7 @@ import { getCanonicalRecords, readHistory } from '../../../../vault/chain/histor
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
 import type { Document } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
-import { NoSuchSet, listVaultNodes } from '../../../../vault/manifests.ts';
+import { listVaultNodes, NoSuchSet } from '../../../../vault/manifests.ts';
 import { loadTrustedKeys } from '../../../../vault/trust.ts';
 import { refuseUnknownSigner, SetNotProven } from '../errors.ts';
 
@@ -33,15 +33,20 @@ export async function soundHistory(
   { vault, publicKeys, signal }: HistoryProof,
   lastSeq?: number,
 ): Promise<SoundHistory> {
-  const [format, trust] = [await readVaultFormat(vault), await loadTrustedKeys(vault, publicKeys)];
+  const format = await readVaultFormat(vault);
+  const trust = await loadTrustedKeys(vault, publicKeys);
   const { report } = await verifyHistory(node, {
-    ...{ vault, network: format?.network, trust, depth: 'structure' },
+    vault,
+    network: format?.network,
+    trust,
+    depth: 'structure',
     ...(signal && { signal }),
   });
   refuseUnknownSigner(`the history of ${node}`, report.findings);
   const textsOf = (level: Finding['level']) =>
     report.findings.filter((finding) => finding.level === level).map(({ text }) => text);
-  const [violations, doubts] = [textsOf('violation'), textsOf('unknown')];
+  const violations = textsOf('violation');
+  const doubts = textsOf('unknown');
   if (violations.length > 0) {
     const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
     throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);

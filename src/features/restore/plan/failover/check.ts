@@ -3,8 +3,8 @@ import { omitSecretVariables } from '../../../../config/secrets.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { assessFailover, type Successor } from '../../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
-import { listAffectedParts, listReaderSourcePairs, includeReaders } from '../../../../core/restore/network-plan.ts';
-import { parseDescribedDatabase, describeSource, type PostgresSource } from '../../../../io/postgres/connection.ts';
+import { includeReaders, listAffectedParts, listReaderSourcePairs } from '../../../../core/restore/network-plan.ts';
+import { describeSource, type PostgresSource, parseDescribedDatabase } from '../../../../io/postgres/connection.ts';
 import { queryPromotionTime } from '../../../../io/postgres/replication/promotion.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
@@ -51,7 +51,8 @@ export async function checkFailover(
   const open = plan.moves.filter(({ id }) => !parts.some((part) => part.id === id)).map(({ id }) => lacking(id));
   // Readers first, because what survives may go on.
   for (const id of listAffectedParts(parts, laws, new Set(moves.keys()))) {
-    const [part, move] = [parts.find((each) => each.id === id), moves.get(id)];
+    const part = parts.find((each) => each.id === id);
+    const move = moves.get(id);
     if (part === undefined || restored.has(id)) continue;
     if (move === undefined) {
       successors.push(await readSurvivor(shell, loaded, part));

@@ -1,7 +1,7 @@
 import type { Successor } from '../../../../core/replication/failover.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { findOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
-import { toKnownReading, type Invariant } from '../../../../core/sets/positions.ts';
+import { type Invariant, toKnownReading } from '../../../../core/sets/positions.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { ConfiguredPart } from '../parts.ts';
 

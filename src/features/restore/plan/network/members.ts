@@ -3,9 +3,9 @@ import { findOutsideMembers, type OutsideMembers, type ReadPart } from '../../..
 import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { readDocument } from '../../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
 
 /** A component that the plan compares. */
 export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {

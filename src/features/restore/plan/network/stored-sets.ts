@@ -3,9 +3,9 @@ import {
   ACCEPTABLE_HAZARDS,
   type AcceptableHazard,
   type Candidate,
-  listWaived,
-  listObjections,
   type ChooseSetOptions,
+  listObjections,
+  listWaived,
 } from '../../../../core/restore/choose-set.ts';
 import type { Part, State } from '../../../../core/restore/fit.ts';
 import type { RdsLocation } from '../../../../core/restore/other-region.ts';
@@ -14,10 +14,10 @@ import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findUsableSnapshots } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
-import { toAttestedPosition, readManifest } from '../../../../vault/manifests.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { readManifest, toAttestedPosition } from '../../../../vault/manifests.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
 import { candidateOf } from '../choose-set.ts';
@@ -39,7 +39,10 @@ export async function readStoredSets(
   const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
   const stored = new Map<string, readonly Stored[]>();
   for (const node of nodes) {
-    stored.set(node, await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)));
+    stored.set(
+      node,
+      await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)),
+    );
   }
   return stored;
 }

@@ -10,14 +10,14 @@ import {
   type SetComparison,
 } from '../../../../core/restore/fitting-sets.ts';
 import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { listFitTimes, listComponentRestores } from '../../../../core/restore/restore-log.ts';
+import { listComponentRestores, listFitTimes } from '../../../../core/restore/restore-log.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { toKnownReading, type Invariant } from '../../../../core/sets/positions.ts';
+import { type Invariant, toKnownReading } from '../../../../core/sets/positions.ts';
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { listManifestSeqs, listVaultNodes, readManifest } from '../../../../vault/manifests.ts';
 import { readRestoreEntries } from '../../../../vault/restores.ts';
-import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { configuredParts, readAgeLimit } from '../parts.ts';
 import { formatPlanCommand, type SetPlanFlags } from '../plan-of-set.ts';

@@ -1,4 +1,4 @@
-import type { CommandResult, CliContext } from '../../../../cli/command.ts';
+import type { CliContext, CommandResult } from '../../../../cli/command.ts';
 import { orderNodes } from '../../../../core/restore/fitting-sets.ts';
 import { listVaultNodes } from '../../../../vault/manifests.ts';
 import { UsageError } from '../../../shared/usage-error.ts';

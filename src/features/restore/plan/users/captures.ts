@@ -3,8 +3,8 @@ import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { getManifestKey } from '../../../../vault/layout.ts';
 import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../vault/manifests.ts';
+import { findNewestRestore, readRestoresNewestFirst } from '../../../../vault/restores.ts';
 import { readOrAddFinding } from '../../../../vault/verify-log.ts';
-import { readRestoresNewestFirst, findNewestRestore } from '../../../../vault/restores.ts';
 
 /** A participant’s database in a set. */
 export interface ParticipantState {
@@ -59,7 +59,8 @@ export async function lastCapture(vault: Vault, node: string, time: string): Pro
   const manifestOf = async (seq: number): Promise<Manifest | undefined> =>
     (await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
   // There can be thousands.
-  let [low, high] = [0, seqs.length];
+  let low = 0;
+  let high = seqs.length;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (((await manifestOf(seqs[middle] ?? 0))?.sealedAt ?? '') <= time) low = middle + 1;

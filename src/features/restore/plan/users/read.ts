@@ -4,7 +4,7 @@ import { parseUsersDocument, type UsersDocument } from '../../../../protocols/ca
 import type { CantonUsersNode } from '../../../../protocols/canton-users/schema.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { type LoadedConfig, getNode, UnknownNode } from '../../../shared/config.ts';
+import { getNode, type LoadedConfig, UnknownNode } from '../../../shared/config.ts';
 import { decryptionMeant } from '../../../shared/trust.ts';
 import { refuseUnsound } from '../../apply/soundness.ts';
 

@@ -6,7 +6,11 @@ import type { ByteFilter } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { formatManualLines, formatCreatableLines, findMissingResources } from '../../../../protocols/canton-users/compare.ts';
+import {
+  findMissingResources,
+  formatCreatableLines,
+  formatManualLines,
+} from '../../../../protocols/canton-users/compare.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import { readReceipts } from '../../../../vault/manifests.ts';
@@ -94,7 +98,8 @@ async function linesSince(
   }
   try {
     const decrypt = await decryption();
-    const [then, now] = [await usersOf(vault, before, decrypt), await usersOf(vault, newest, decrypt)];
+    const then = await usersOf(vault, before, decrypt);
+    const now = await usersOf(vault, newest, decrypt);
     const missing = findMissingResources(then, now);
     const lines = [...formatCreatableLines(missing), ...formatManualLines(missing)];
     const between = `between ${then.at} and the last capture, ${now.at}`;

@@ -3,7 +3,7 @@ import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
 import { buildVolumeSteps } from '../../../../core/restore/volumes.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
-import { parseEbsSnapshotId, findEbsVolume } from '../../../../core/sets/volumes-ebs.ts';
+import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
 import { listFetchedComponents } from '../../../../protocols/registry.ts';
 import { databaseVolumes, volumesOf } from '../../../backup/own-snapshots.ts';
 import { ebsSteps } from './ebs-steps.ts';
@@ -24,7 +24,8 @@ export function withVolumes(
     const [component = ''] = components;
     if (snapshot === undefined) return { looks: [], changes: [] };
     const isServer = manifest.facts[`${component}.server`] !== undefined;
-    const [ebs, volume] = [parseEbsSnapshotId(snapshot), findEbsVolume(manifest, component)];
+    const ebs = parseEbsSnapshotId(snapshot);
+    const volume = findEbsVolume(manifest, component);
     if (ebs !== undefined && volume !== undefined) {
       const file = `${component}-volume-${manifest.seq}.txt`;
       const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };

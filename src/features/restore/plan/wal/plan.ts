@@ -1,12 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CommandResult, CliContext } from '../../../../cli/command.ts';
+import type { CliContext, CommandResult } from '../../../../cli/command.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { Instant, NetworkName } from '../../../../core/names.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
-import { listAffectedParts, NetworkPlan, includeReaders } from '../../../../core/restore/network-plan.ts';
-import { formatIsoSeconds, type Point, groupPointsByServer } from '../../../../core/restore/points.ts';
+import { includeReaders, listAffectedParts, NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { formatIsoSeconds, groupPointsByServer, type Point } from '../../../../core/restore/points.ts';
 import { buildAllServerSteps, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -104,7 +104,11 @@ async function compareWithOthers(
     [...points].map(([id, { at }]) => [id, { kind: 'time', at: formatIsoSeconds(at) }]),
   );
   try {
-    const prove = { vault: withReadCache(vault), publicKeys: await publicKeysMeant(shell, flags), protocolNamed: getProtocol };
+    const prove = {
+      vault: withReadCache(vault),
+      publicKeys: await publicKeysMeant(shell, flags),
+      protocolNamed: getProtocol,
+    };
     const options = { ...prove, signal: shell.signal, accept: [], now: shell.clock.now() };
     const misfits = await misfitsOf(shell, loaded, choices, prove);
     for (const { text } of misfits) shell.warn(text);

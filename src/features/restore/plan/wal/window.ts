@@ -1,5 +1,5 @@
-import { formatSeconds } from '../../../shared/format.ts';
 import type { Standing } from '../../../backup/standing.ts';
+import { formatSeconds } from '../../../shared/format.ts';
 
 /** Warns if the newest run took longer than the time between two runs: then sets get older than a person expects. */
 export function windowWarning(
