@@ -1,10 +1,10 @@
 import type { CliContext, CommandResult } from '../../cli/command.ts';
 import type { ExitCode } from '../../cli/exit-codes.ts';
+import { type Afterwards, appliedText, previewText, undoneText } from '../../cli/render/restore/apply.ts';
 import { leftByPlanText } from '../../cli/render/restore/left-databases.ts';
 import { oldClientsText } from '../../cli/render/restore/old-clients.ts';
 import { restoreProgress } from '../../cli/render/restore/progress.ts';
 import { copiesText, restoredCopiesText } from '../../cli/render/restore/rds.ts';
-import { type Afterwards, appliedText, previewText, undoneText } from '../../cli/render/restore/restore.ts';
 import { createProtocolLookup } from '../../config/restore-policy.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';

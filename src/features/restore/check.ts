@@ -3,7 +3,7 @@ import type { CliContext, CommandResult } from '../../cli/command.ts';
 import { checkText } from '../../cli/render/restore/check.ts';
 import { AFTER_FAILOVER } from '../../cli/render/restore/failover.ts';
 import { nameOf } from '../../cli/render/restore/lost-plan.ts';
-import { list } from '../../cli/render/restore/restore.ts';
+import { list } from '../../cli/render/restore/steps.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
 import { loadConfig } from '../shared/config.ts';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { onlyText } from '../../cli/render/restore/restore.ts';
+import { onlyText } from '../../cli/render/restore/apply.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import { describeAbsence, findIdentitiesAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';

@@ -1,5 +1,5 @@
 import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { planNouns, planText } from '../../cli/render/restore/restore.ts';
+import { planNouns, planText } from '../../cli/render/restore/plan.ts';
 import { ACCEPTABLE_HAZARDS, getUsableDeadline } from '../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
 import { findEarliestRestorePoint, LogMissing, type Point, toPointInTimePlan } from '../../core/restore/points.ts';

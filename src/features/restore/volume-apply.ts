@@ -1,5 +1,5 @@
 import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { appliedText } from '../../cli/render/restore/restore.ts';
+import { appliedText } from '../../cli/render/restore/apply.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { holding } from '../backup/holding.ts';
 import type { LoadedConfig } from '../shared/config.ts';

@@ -1,7 +1,7 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { PrivateState, RestoredChain } from '../../../features/restore/apply/chain/restore.ts';
 import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
-import { commands, list } from './restore.ts';
+import { commands, list } from './steps.ts';
 
 export interface ChainPlanned {
   readonly plan: ChainRestorePlan;

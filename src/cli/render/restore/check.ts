@@ -2,7 +2,7 @@ import type { WaitProgress } from '../../../core/restore/waits.ts';
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import type { Checked } from '../../../features/restore/plan/check-network.ts';
 import { describeMembers, OUTSIDE_MEMBERS } from './lost-plan.ts';
-import { list } from './restore.ts';
+import { list } from './steps.ts';
 
 export function checkText({ forks, open, compared, outside, waits }: Checked): string[] {
   const verdict =

@@ -3,7 +3,7 @@ import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { describeMembers, nameOf, OUTSIDE_MEMBERS } from './lost-plan.ts';
-import { commands, list } from './restore.ts';
+import { commands, list } from './steps.ts';
 
 export interface ShownFailover {
   readonly plan: FailoverPlan;

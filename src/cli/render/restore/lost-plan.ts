@@ -1,7 +1,8 @@
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { describeOutsideMembers } from '../../../core/sets/outside-members.ts';
 import { formatAge, formatTable } from '../../../features/shared/format.ts';
-import { APPROVE, commands, foreseenText, list, OTHER_NODES } from './restore.ts';
+import { APPROVE, OTHER_NODES } from './plan.ts';
+import { commands, foreseenText, list } from './steps.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
 

@@ -1,7 +1,8 @@
 import type { DrillRecord } from '../../../core/sets/drill.ts';
 import { formatMilliseconds } from '../../../features/shared/format.ts';
-import { APPROVE, misfitTitle, type Planned, targetText } from './restore.ts';
+import { APPROVE, misfitTitle, type Planned } from './plan.ts';
 import { block, section, step } from './runbook.ts';
+import { targetText } from './steps.ts';
 
 export interface NodeNight {
   readonly planned: Planned;

@@ -2,7 +2,7 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type FenceEvidence, formatStatement, type Statement } from '../../../core/restore/takeover.ts';
 import { isIncomplete, type PutBack } from '../../../features/restore/apply/running-node.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { commands, list } from './restore.ts';
+import { commands, list } from './steps.ts';
 
 /** What a plan for a running node would do. */
 export const soundText = ({ set, components }: RestorePlan, fence: FenceEvidence): string[] => [

@@ -3,7 +3,8 @@ import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { CopyStep } from '../../../core/restore/rds.ts';
 import type { RestoredCopy, SnapshotsRestored } from '../../../features/restore/apply/snapshots.ts';
 import type { Undone } from '../../../features/restore/apply/undo.ts';
-import { commands, list, undoneText } from './restore.ts';
+import { undoneText } from './apply.ts';
+import { commands, list } from './steps.ts';
 
 export const copiesText = (
   plan: RestorePlan,

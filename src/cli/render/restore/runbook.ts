@@ -1,7 +1,8 @@
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { becomes, describeMembers, describeOtherNodes, nameOf, SERVER_TROUBLE } from './lost-plan.ts';
-import { APPROVE, FORESEEN, OTHER_NODES } from './restore.ts';
+import { APPROVE, OTHER_NODES } from './plan.ts';
+import { FORESEEN } from './steps.ts';
 
 /** The plan as Markdown, for the person who restores at night. */
 export function runbook(plan: NetworkPlan): string[] {

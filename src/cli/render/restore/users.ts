@@ -1,7 +1,7 @@
 import { formatAge } from '../../../features/shared/format.ts';
 import { formatCreatableLines } from '../../../protocols/canton-users/compare.ts';
 import type { RestoreUsersResult } from '../../../protocols/canton-users/restore-users.ts';
-import { list } from './restore.ts';
+import { list } from './steps.ts';
 
 export interface UsersTold extends RestoreUsersResult {
   readonly set: string;

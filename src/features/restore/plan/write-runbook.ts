@@ -1,6 +1,6 @@
 import type { CliContext } from '../../../cli/command.ts';
 import { nodeRunbook } from '../../../cli/render/restore/node-runbook.ts';
-import { OTHER_NODES, type Planned } from '../../../cli/render/restore/restore.ts';
+import { OTHER_NODES, type Planned } from '../../../cli/render/restore/plan.ts';
 import { section } from '../../../cli/render/restore/runbook.ts';
 import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { writeNewFile } from '../../shared/new-file.ts';

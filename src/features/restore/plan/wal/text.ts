@@ -1,6 +1,6 @@
 import { becomes, describeMembers, nameOf, SERVER_TROUBLE } from '../../../../cli/render/restore/lost-plan.ts';
-import { commands, list } from '../../../../cli/render/restore/restore.ts';
 import { section, step } from '../../../../cli/render/restore/runbook.ts';
+import { commands, list } from '../../../../cli/render/restore/steps.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { formatTable } from '../../../shared/format.ts';
