@@ -1,143 +1,115 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 
-const root = resolve(import.meta.dirname, '../..');
+const ROOT = resolve(import.meta.dirname, '../..');
+const SDK = '@aws-sdk/client-s3';
+const CDK = 'aws-cdk-lib';
 
-/** For each folder: what it may import, and what it may not. */
-const LAYERS: readonly (readonly [file: string, may: readonly string[], mayNot: readonly string[]])[] = [
+/** A file, what it may import, and what it may not. Targets that end in `.ts` are paths from the root. */
+const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forbidden: readonly string[]])[] = [
+  ['src/core/sets/x.ts', ['src/core/a.ts', 'zod', 'canonicalize'], ['node:fs', 'src/io/a.ts', SDK, CDK]],
+  ['src/io/x.ts', ['src/core/a.ts', 'node:fs', 'pg'], ['src/protocols/a.ts', 'src/vault/a.ts', SDK, CDK]],
+  ['src/protocols/toy/x.ts', ['src/io/a.ts', 'node:crypto'], ['src/aws/a.ts', 'src/vault/a.ts', 'src/cli/a.ts', SDK]],
+  ['src/vault/x.ts', ['src/protocols/a.ts', 'src/io/a.ts'], ['src/local/a.ts', 'src/aws/a.ts', SDK]],
+  ['src/config/x.ts', ['src/protocols/a.ts', 'yaml'], ['src/io/a.ts', 'src/features/shared/a.ts', SDK, CDK]],
+  ['src/aws/x.ts', ['src/vault/a.ts', SDK], ['src/local/a.ts', 'lib/a.ts', 'src/protocols/a.ts', CDK]],
+  ['src/local/x.ts', ['src/protocols/a.ts', 'src/vault/a.ts'], ['src/aws/a.ts', 'lambdas/step/run.ts', SDK]],
   [
-    'core/x.ts',
-    ['./names.ts', 'zod', 'canonicalize'],
-    ['node:fs', '../io/age.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
+    'src/features/backup/x.ts',
+    ['src/features/verify/a.ts', 'src/config/a.ts', 'src/aws/a.ts', 'src/local/a.ts'],
+    ['src/features/restore/a.ts', 'src/cli/a.ts', 'lambdas/step/run.ts', 'lib/a.ts', 'commander', SDK, CDK],
   ],
+  ['src/features/backup/runtime/backup.ts', ['lambdas/step/run.ts'], ['lambdas/step/handler.ts']],
+  ['src/features/lightning/plugin/x.ts', ['src/vault/a.ts'], ['src/protocols/a.ts', 'src/features/shared/a.ts']],
   [
-    'core/sets/y.ts',
-    ['./slot.ts', '../names.ts', '../chain/settings.ts', 'zod', 'canonicalize'],
-    ['node:fs', '../../src/io/age.ts', '../../src/vault/sets/seal.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
+    'src/cli/x.ts',
+    ['src/features/serve/a.ts', 'src/core/a.ts', 'commander'],
+    ['src/vault/a.ts', 'src/aws/a.ts', 'src/local/a.ts', 'src/io/a.ts', 'lib/a.ts', SDK, CDK],
   ],
-  [
-    'protocols/toy/x.ts',
-    ['../../src/core/names.ts', '../../src/io/http.ts', 'node:crypto'],
-    ['../../src/aws/open.ts', '../../src/vault/manifests.ts', '../../src/cli/run.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'io/x.ts',
-    ['../core/names.ts', 'node:fs', 'undici'],
-    ['../protocols/registry.ts', '../vault/manifests.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
-  ],
-  [
-    'vault/x.ts',
-    ['../core/names.ts', '../protocols/protocol.ts', '../io/digest.ts'],
-    ['../local/disk.ts', '../aws/open.ts', '../cli/run.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'lightning/x.ts',
-    ['../core/names.ts', '../vault/manifests.ts', '../io/digest.ts', 'node:sqlite'],
-    ['../protocols/registry.ts', '../local/disk.ts', '../cli/run.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'aws/x.ts',
-    ['../core/names.ts', '../vault/keys.ts', '@aws-sdk/client-s3'],
-    ['../local/disk.ts', '../lib/storage.ts', '../protocols/registry.ts', 'aws-cdk-lib'],
-  ],
-  [
-    'local/x.ts',
-    ['../core/names.ts', '../protocols/protocol.ts', '../vault/keys.ts', '../io/digest.ts'],
-    ['../aws/open.ts', '../lambdas/claim-slot/run.ts', '../cli/run.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'lambdas/claim-slot/contract.ts',
-    ['../../src/core/sets/run.ts', 'zod'],
-    ['../../src/vault/manifests.ts', '@aws-sdk/client-s3', 'aws-cdk-lib', 'node:fs'],
-  ],
-  [
-    'lambdas/claim-slot/run.ts',
-    ['./contract.ts', '../../src/vault/manifests.ts', '../../src/protocols/protocol.ts'],
-    ['../../src/aws/open.ts', '../../src/local/disk.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
-  ],
-  [
-    'lambdas/claim-slot/handler.ts',
-    ['./run.ts', '../../src/aws/open.ts', '@aws-sdk/client-s3'],
-    ['../../lib/storage.ts', '../../src/cli/run.ts', '../../src/local/disk.ts', 'aws-cdk-lib'],
-  ],
-  [
-    'lib/x.ts',
-    ['../core/sets/run.ts', '../lambdas/claim-slot/contract.ts', '../config/schema.ts', 'aws-cdk-lib'],
-    ['../lambdas/claim-slot/run.ts', '../lambdas/claim-slot/handler.ts', '../aws/open.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'config/x.ts',
-    ['../core/sets/run.ts', '../protocols/registry.ts', 'yaml'],
-    ['../io/age.ts', '../cli/run.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
-  ],
-  [
-    'demo/x.ts',
-    ['../core/names.ts', '../io/digest.ts'],
-    ['../cli/run.ts', '../vault/manifests.ts', '../local/disk.ts', '@aws-sdk/client-s3'],
-  ],
-  [
-    'cli/x.ts',
-    ['../core/sets/run.ts', '../config/schema.ts', '../aws/open.ts', '../local/disk.ts', '../vault/manifests.ts'],
-    [
-      '../lib/storage.ts',
-      '../lambdas/claim-slot/handler.ts',
-      '../lambdas/claim-slot/run.ts',
-      '@aws-sdk/client-s3',
-      'aws-cdk-lib',
-    ],
-  ],
+  ['src/cli/demo/network/x.ts', ['src/io/a.ts'], ['src/cli/a.ts', 'src/vault/a.ts', SDK]],
+  ['src/unlisted/x.ts', [], ['src/core/a.ts']],
+  ['lambdas/step/contract.ts', ['src/core/a.ts', 'zod'], ['src/vault/a.ts', 'node:fs', SDK, CDK]],
+  ['lambdas/step/run.ts', ['lambdas/step/a.ts', 'src/vault/a.ts'], ['src/aws/a.ts', 'src/local/a.ts', SDK]],
+  ['lambdas/step/handler.ts', ['src/aws/a.ts', SDK], ['lib/a.ts', 'src/features/shared/a.ts', 'src/local/a.ts', CDK]],
+  ['lib/x.ts', ['lambdas/step/contract.ts', 'src/config/a.ts', CDK], ['lambdas/step/run.ts', 'src/aws/a.ts', SDK]],
 ];
 
-describe('the layers', () => {
-  let dir = '';
-  let problems: readonly { readonly file: string; readonly line: number }[] = [];
+/** Other files, and the rule that each line breaks, if any. */
+const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: string])[]>> = {
+  'src/cli/types.ts': [["export type { A } from '../vault/a.ts';"]],
+  'src/core/impure.ts': [
+    ['export const time = Date.now();', 'no-restricted-properties'],
+    ['export const chance = Math.random();', 'no-restricted-properties'],
+    ['export const environment = process.env;', 'no-restricted-globals'],
+    ['export const network = fetch;', 'no-restricted-globals'],
+  ],
+  'src/core/cycle-a.ts': [["import type { B } from './cycle-b.ts';", 'no-cycle'], ['export type A = B[];']],
+  'src/core/cycle-b.ts': [["import type { A } from './cycle-a.ts';", 'no-cycle'], ['export type B = { a: A };']],
+  'src/core/folded.ts': [
+    ['export const object = { ...{ a: 1, b: 2 }, c: 3 };', 'no-folding'],
+    ['export const array = [...[1, 2], 3];', 'no-folding'],
+    ['export const [a, b] = [1, 2];', 'no-folding'],
+    ['export const [first, second] = array;'],
+    ['export const optional = { ...(a > b && { a }) };'],
+  ],
+  'test/match.ts': [
+    ['expect(error).toMatchObject({ cause: { message: /older/ } });', 'no-regex-in-match-object'],
+    ['expect(error).toMatchObject({ message: expect.stringMatching(/older/) });'],
+  ],
+};
 
-  // One file per folder, one import a line, allowed ones first; one run of the linter for all of them.
+interface Diagnostic {
+  readonly code: string;
+  readonly filename: string;
+  readonly labels: readonly { readonly span: { readonly line: number } }[];
+}
+
+describe('lint', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-layers-'));
+  let diagnostics: readonly Diagnostic[] = [];
+
+  const writeLines = (file: string, lines: readonly string[]) => {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), `${lines.join('\n')}\n`);
+  };
+  const listProblems = (file: string) =>
+    diagnostics
+      .filter(({ filename }) => filename === file)
+      .map(({ code, labels }) => ({ line: labels[0]?.span.line ?? 0, rule: /\((.*)\)/.exec(code)?.[1] }))
+      .toSorted((a, b) => a.line - b.line);
+
   beforeAll(() => {
-    dir = mkdtempSync(join(tmpdir(), 'ledgerhold-layers-'));
-    cpSync(join(root, '.oxlintrc.json'), join(dir, '.oxlintrc.json'));
-    for (const [file, may, mayNot] of LAYERS) {
-      mkdirSync(dirname(join(dir, file)), { recursive: true });
-      const imports = [...may, ...mayNot].map((name) => `export * from '${name}';`);
-      // The last one once more, by a call: lazy loading is no way around.
-      writeFileSync(join(dir, file), [...imports, `export const lazy = import('${mayNot.at(-1)}');`, ''].join('\n'));
+    for (const path of ['.oxlintrc.json', 'package.json', 'scripts/lint']) {
+      cpSync(join(ROOT, path), join(folder, path), { recursive: true });
     }
-    problems = lint(dir);
+    for (const [file, allowed, forbidden] of LAYERS) {
+      const specifiers = [...allowed, ...forbidden].map((target) =>
+        target.endsWith('.ts') ? `./${relative(dirname(file), target)}` : target,
+      );
+      const lazy = `export const lazy = import('${specifiers.at(-1)}');`;
+      writeLines(file, [...specifiers.map((specifier) => `export * from '${specifier}';`), lazy]);
+    }
+    for (const [file, sample] of Object.entries(SAMPLES))
+      writeLines(
+        file,
+        sample.map(([line]) => line),
+      );
+    const argv = [join(ROOT, 'node_modules/oxlint/bin/oxlint'), '--format', 'json', '.'];
+    const { stdout } = spawnSync(process.execPath, argv, { cwd: folder, encoding: 'utf8' });
+    ({ diagnostics } = JSON.parse(stdout));
   });
-  afterAll(() => rmSync(dir, { recursive: true, force: true }));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  test.each(LAYERS)('%s imports what it may, and nothing that it may not, even lazily', (file, may, mayNot) => {
-    const lines = problems.filter((problem) => problem.file === file).map(({ line }) => line);
-    const forbidden = [...mayNot, 'lazy'].map((_, index) => may.length + index + 1);
-    expect(lines.sort((a, b) => a - b)).toEqual(forbidden);
+  test.each(LAYERS)('%s imports only what its layer allows, also with import()', (file, allowed, forbidden) => {
+    const expected = [...forbidden, 'lazy'].map((_, index) => ({ line: allowed.length + index + 1, rule: 'layers' }));
+    expect(listProblems(file)).toEqual(expected);
   });
 
-  test('core has neither clock nor chance nor environment', () => {
-    writeFileSync(join(dir, 'core/x.ts'), 'export const bad = [Date.now(), Math.random(), process.env, fetch];\n');
-    expect(lint(dir, '').filter(({ file }) => file === 'core/x.ts')).toHaveLength(4);
+  test.each(Object.entries(SAMPLES))('finds exactly the marked lines of %s', (file, sample) => {
+    const expected = sample.flatMap(([, rule], index) => (rule === undefined ? [] : [{ line: index + 1, rule }]));
+    expect(listProblems(file)).toEqual(expected);
   });
 });
-
-function lint(dir: string, rule = 'no-restricted-imports'): { file: string; line: number }[] {
-  const { diagnostics } = JSON.parse(oxlint(dir)) as {
-    diagnostics: { code: string; filename: string; labels: { span: { line: number } }[] }[];
-  };
-  return diagnostics
-    .filter(({ code }) => code.includes(rule === '' ? 'no-restricted' : rule))
-    .map(({ filename, labels }) => ({ file: filename, line: labels[0]?.span.line ?? 0 }));
-}
-
-function oxlint(dir: string): string {
-  try {
-    return execFileSync(join(root, 'node_modules/.bin/oxlint'), ['--format', 'json', '.'], {
-      cwd: dir,
-      encoding: 'utf8',
-    });
-  } catch (error) {
-    // It ends with 1 when it has found something.
-    return (error as { stdout: string }).stdout;
-  }
-}
