@@ -22,12 +22,16 @@ const shared = {
 
 export default {
   projects: [
+    // In one process: no child process, server, CDK, AWS SDK or whole command line.
     {
       ...shared,
       displayName: 'unit',
       testMatch: ['<rootDir>/test/**/*.test.ts'],
-      testPathIgnorePatterns: ['\\.(slow|model|live)\\.test\\.ts$'],
+      testPathIgnorePatterns: ['\\.(integration|slow|model|live)\\.test\\.ts$'],
     },
+    // With any of those, but against mocks and in seconds.
+    { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
+    // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
     { ...shared, displayName: 'slow', testMatch: ['<rootDir>/test/**/*.slow.test.ts'] },
     // Seeded runs, by the thousand in virtual time and some dozens over real stores: they compute for the most part.
     { ...shared, displayName: 'model', testMatch: ['<rootDir>/test/**/*.model.test.ts'] },
