@@ -11,7 +11,7 @@ const NO_FAULTS = ['BACKFILL_STALLED', 'DELETE', 'ENOTFOUND', 'MEMBER_LAGS', 'ME
 
 /** Names of faults, as the source writes them: in files that know what a fault is, in capital letters. */
 function names(): string[] {
-  const sources = globSync('{core,aws,local,vault,lambdas,cli}/**/*.ts', { cwd: ROOT })
+  const sources = globSync('{lambdas,src/{aws,cli,core,features,local,vault}}/**/*.ts', { cwd: ROOT })
     .map((file) => readFileSync(join(ROOT, file), 'utf8'))
     .filter((source) => source.includes('MemberFault') || source.includes('CheckReport'));
   const found = sources.flatMap((source) =>

@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dirname, '../..');
 test('an environment, input, output or error that is not in the contract does not compile', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-types-'));
   try {
-    for (const each of ['core', 'lambdas', 'lib', 'vault', 'protocols', 'io', 'node_modules', 'package.json']) {
+    for (const each of ['lambdas', 'lib', 'src', 'node_modules', 'package.json']) {
       symlinkSync(join(ROOT, each), join(folder, each));
     }
     const lines = readFileSync(join(import.meta.dirname, 'step-lambda.ts'), 'utf8').split('\n');

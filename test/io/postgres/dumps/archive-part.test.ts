@@ -30,7 +30,7 @@ describe('a part of an archive', () => {
       if (encoding === undefined || box === undefined || rows === undefined) throw new Error('entries are missing');
       const wanted = [
         { entry: encoding },
-        { entry: box, first: 'SELECT 1;\n', defaultTablespace: true },
+        { entry: box, sqlPrefix: 'SELECT 1;\n', defaultTablespace: true },
         { entry: rows },
       ];
       const part = await collect(archive.streamEntries(wanted));

@@ -50,7 +50,7 @@ describe('agreement', () => {
   });
 
   test('takes what the chain calls final, and never more than was asked for', async () => {
-    const final = { ...node('m', 100), finalized: async () => 64 };
+    const final = { ...node('m', 100), fetchFinalized: async () => 64 };
     expect((await findAgreedBlock(0, 1e9, asked(final, [node('a', 100)]))).end.number).toBe(64);
     expect((await findAgreedBlock(0, 10, asked(final, [node('a', 100)]))).end.number).toBe(10);
   });
