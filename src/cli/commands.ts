@@ -4,122 +4,122 @@ import type { CommandModule } from './command.ts';
 export interface CommandEntry {
   readonly name: string;
   readonly summary: string;
-  /** Called only when the verb is named, so that `--help` is fast. */
+  /** Called only when the command is run, so that `--help` is fast. */
   readonly load: () => Promise<CommandModule>;
 }
 
-/** Every verb, in the order in which a new user needs them. */
+/** Every command, in the order in which a new user needs them. */
 export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'init',
-    summary: 'write a commented ledgerhold.yaml, or a deployed stack’s vault and keys into yours',
+    summary: 'write a commented ledgerhold.yaml, or add a deployed stack’s vault and keys to yours',
     load: () => import('./commands/init.ts'),
   },
   {
     name: 'doctor',
-    summary: 'check everything, and change nothing',
+    summary: 'check the config, nodes and vault without changing anything',
     load: () => import('./commands/doctor.ts'),
   },
   {
     name: 'plan',
-    summary: 'what a run would do, in which order and why',
+    summary: 'show what a backup would do, in which order and why',
     load: () => import('./commands/sets/plan.ts'),
   },
-  { name: 'backup', summary: 'one run now', load: () => import('./commands/sets/backup.ts') },
+  { name: 'backup', summary: 'take a backup now', load: () => import('./commands/sets/backup.ts') },
   {
     name: 'import',
-    summary: 'make a set of dumps that `pg_dump` has written elsewhere',
+    summary: 'import existing `pg_dump` files as a backup set',
     load: () => import('./commands/sets/import.ts'),
   },
-  { name: 'sets', summary: 'the sets in the vault', load: () => import('./commands/sets/sets.ts') },
+  { name: 'sets', summary: 'list the backup sets in the vault', load: () => import('./commands/sets/sets.ts') },
   {
     name: 'show',
-    summary: 'one set: receipts, order, positions, artifacts',
+    summary: 'show one set: its receipts, capture order, positions and artifacts',
     load: () => import('./commands/sets/show.ts'),
   },
   {
     name: 'status',
-    summary: 'one screen: age of the last set, what runs, what failed',
+    summary: 'show each node’s last backup, and running and failed backups',
     load: () => import('./commands/sets/status.ts'),
   },
   {
     name: 'verify',
-    summary: 'prove sets again, from the vault and a public key given from outside',
+    summary: 'verify backups, using only the vault and a trusted public key',
     load: () => import('./commands/verify.ts'),
   },
   {
     name: 'restore',
-    summary: 'bring a node back from a set: plan, apply, or one artifact',
+    summary: 'plan and apply the restore of a node, or extract one artifact',
     load: () => import('./commands/restore/restore.ts'),
   },
   {
     name: 'drill',
-    summary: 'restore in isolation, check what it means, measure how long it takes',
+    summary: 'test a restore in a temporary server and time it',
     load: () => import('./commands/restore/drill.ts'),
   },
   {
     name: 'postgres',
-    summary: 'PostgreSQL’s programs, for a machine that has none, or not of the right version',
+    summary: 'install PostgreSQL’s programs, if this machine lacks the right version',
     load: () => import('./commands/postgres.ts'),
   },
   {
     name: 'history',
-    summary: 'the files of a chain, from genesis',
+    summary: 'list the backed-up files of a chain, from genesis',
     load: () => import('./commands/chain/history.ts'),
   },
   {
     name: 'import-history',
-    summary: 'take over the files of a chain that another service has exported',
+    summary: 'import chain files that another service has exported',
     load: () => import('./commands/chain/import-history.ts'),
   },
   {
     name: 'chain',
-    summary: 'the files that an Ethereum client exports: verify them, offline',
+    summary: 'verify the export files of an Ethereum client, offline',
     load: () => import('./commands/chain/chain.ts'),
   },
   {
     name: 'members',
-    summary: 'organisations with a bucket or folder of their own: destinations, checks, who lags',
+    summary: 'manage the members that receive chain files in their own bucket or folder',
     load: () => import('./commands/members/members.ts'),
   },
   {
     name: 'nodes',
-    summary: 'chains: whether and how often each is backed up; to set it, from the next slot on',
+    summary: 'show or change a chain’s backup schedule',
     load: () => import('./commands/chain/nodes.ts'),
   },
   {
     name: 'deliver',
-    summary: 'bring every member what the history has and it has not',
+    summary: 'send members the chain files they are missing',
     load: () => import('./commands/members/deliver.ts'),
   },
   {
     name: 'lightning',
-    summary: 'Core Lightning: every change of its database on another machine before it counts',
+    summary: 'replicate and restore the database of a Core Lightning node',
     load: () => import('./commands/lightning/lightning.ts'),
   },
   ...Object.entries(ledgers).map(([name, { title, verbs }]) => ({
     name,
-    summary: `for ${title} alone: ${verbs.join(', ')}`,
+    summary: `commands for ${title}: ${verbs.join(', ')}`,
     load: () => import('./commands/ledger-commands.ts'),
   })),
   {
     name: 'serve',
-    summary: 'this machine’s schedules: each run at its time, retention, second vault, alarms',
+    summary: 'run scheduled backups, retention, copies and alarms on this machine',
     load: () => import('./commands/serve.ts'),
   },
   {
     name: 'keys',
-    summary: 'the key that signs: the next one, endorsed by the present one',
+    summary: 'rotate the key that signs backups',
     load: () => import('./commands/keys.ts'),
   },
   {
     name: 'rotation',
-    summary: 'a node’s own keys: back up the new one, and only then revoke the old one',
+    summary: 'check that a node’s new key is backed up before its old key is revoked',
     load: () => import('./commands/rotation/rotation.ts'),
   },
   {
     name: 'demo',
-    summary: 'a toy validator and a chain, backed up, proved and restored on this machine, in a minute',
+    summary: 'back up, verify and restore a toy validator and a chain, in about a minute',
     load: () => import('./commands/demo.ts'),
   },
 ];

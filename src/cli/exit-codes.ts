@@ -3,15 +3,15 @@ import type { DeliveryEnd } from '../vault/members/deliver.ts';
 
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
 export const EXIT_CODES = [
-  { code: 0, means: 'done, or proved' },
-  { code: 1, means: 'proved not so: damage, a violation, a check that failed' },
-  { code: 2, means: 'usage or configuration, a wrong password included; nothing was changed' },
-  { code: 3, means: 'unknown: it could be neither proved nor refuted' },
-  { code: 4, means: 'someone else failed (network, AWS, node, database, disk): the same call may succeed later' },
+  { code: 0, means: 'success' },
+  { code: 1, means: 'a check failed: damage or a violation was found' },
+  { code: 2, means: 'wrong usage, config or password; nothing was changed' },
+  { code: 3, means: 'unknown: a check could not be completed; never treat this as success' },
+  { code: 4, means: 'an external failure (network, AWS, node, database, disk): a retry may succeed' },
   { code: 5, means: 'refused for safety: a hazard, a missing fence, a newer state exists' },
-  { code: 70, means: 'a bug of ours: the unexpected, with what to report' },
-  { code: 130, means: 'interrupted by Ctrl-C, ended cleanly' },
-  { code: 143, means: 'terminated, ended cleanly' },
+  { code: 70, means: 'a bug in Ledgerhold: please report it' },
+  { code: 130, means: 'interrupted by Ctrl-C, and stopped cleanly' },
+  { code: 143, means: 'terminated by SIGTERM, and stopped cleanly' },
 ] as const;
 
 export type ExitCode = (typeof EXIT_CODES)[number]['code'];
@@ -24,7 +24,7 @@ const BY_KIND: Readonly<Record<ErrorKind, ExitCode>> = {
   refused: 5,
 };
 
-/** How a delivery to a member ended. Paused deliveries are no failure. */
+/** The exit code for each outcome of a delivery. A paused delivery is not a failure. */
 export const DELIVERY_EXITS: Readonly<Record<DeliveryEnd['outcome'], ExitCode>> = {
   whole: 0,
   off: 0,
@@ -38,11 +38,11 @@ export const DELIVERY_EXITS: Readonly<Record<DeliveryEnd['outcome'], ExitCode>> 
 export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
 export type TerminationSignal = keyof typeof SIGNAL_CODES;
 
-/** The reason of every verb's AbortSignal after an interruption. */
+/** The abort reason of a command's signal after Ctrl-C or SIGTERM. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted';
   readonly signal: TerminationSignal;
-  /** Replaced if something continues to run. */
+  /** A command replaces this if some work keeps running, such as an execution on AWS. */
   remedy = 'Everything that ran has ended, and nothing half done is visible. Run it again when you like.';
   constructor(signal: TerminationSignal) {
     super(`interrupted by ${signal}`);
@@ -56,7 +56,7 @@ export function getExitCode(error: unknown): ExitCode {
   return error instanceof LedgerholdError ? BY_KIND[error.kind] : 70;
 }
 
-/** Of several outcomes, the first of these that occurred is the exit code. */
+/** When several exit codes apply, the one that comes first here wins. */
 export const WORST_FIRST = [70, 1, 2, 5, 3, 4, 0] as const;
 
 export const pickWorstExitCode = (codes: readonly ExitCode[]): ExitCode =>

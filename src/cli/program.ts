@@ -11,7 +11,7 @@ import { COMMANDS } from './commands.ts';
 import { exitCodeTable } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
 
-/** Runs a verb with the parsed global flags. */
+/** Runs a command's handler with the parsed global flags. */
 export type Perform = (
   flags: GlobalFlags,
   subcommand: (context: CliContext) => Promise<CommandResult>,
@@ -24,15 +24,15 @@ export interface ProgramOptions {
   readonly json: boolean;
 }
 
-/** The command line. A verb's module is loaded when the verb is named. */
+/** Builds the argument parser. A command's module is loaded only when that command is run. */
 export function createProgram({ version, streams, json }: ProgramOptions, perform: Perform): Command {
   const cli = new Command('ledgerhold')
     .description('Backup and disaster recovery for distributed-ledger nodes.')
     .version(version, '--version', 'print the version')
-    .option('--config <file>', 'the network’s configuration', DEFAULT_CONFIG)
-    .option('--json', 'print one JSON object, the last thing on stdout')
-    .option('--quiet', 'no progress on stderr')
-    .helpOption('--help', 'print this')
+    .option('--config <file>', 'the config file', DEFAULT_CONFIG)
+    .option('--json', 'print the result as one JSON object, on the last line of stdout')
+    .option('--quiet', 'do not print progress to stderr')
+    .helpOption('--help', 'show this help')
     .helpCommand(false)
     .configureHelp({ showGlobalOptions: true, sortSubcommands: false })
     .configureOutput({
@@ -48,7 +48,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, perfor
   return cli;
 }
 
-/** Adds a verb's arguments, options and action to its still empty command. */
+/** Loads a command's module, and lets it add its arguments, options and action. */
 export async function defineCommand(command: Command, perform: Perform): Promise<void> {
   const subcommand = COMMANDS.find(({ name }) => name === command.name());
   if (subcommand !== undefined)
@@ -60,10 +60,10 @@ function createHandlerFactory(perform: Perform): HandlerFactory {
   return <Options>(run: (context: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>) =>
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
-      // Includes the options of a parent verb.
+      // Includes the options of the parent command.
       const { config, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
       const flags = { config: config ?? DEFAULT_CONFIG, json: json === true, quiet: quiet === true };
-      // Commander does not know the types of options. Each verb declares them.
+      // Commander does not know the types of options. Each command declares them.
       await perform(flags, (context) => run(context, options as Options, command.args));
     };
 }

@@ -6,7 +6,7 @@ import { type ExitCode, getExitCode, Interrupted, type TerminationSignal } from 
 import { createProgram } from './program.ts';
 import { createScreen, type Screen, type Streams } from './render/screen.ts';
 
-/** The process, as the CLI uses it. */
+/** What the CLI needs from the process, so that tests can replace it. */
 export interface CliDeps extends Streams {
   readonly version: string;
   readonly cwd: string;
@@ -14,7 +14,7 @@ export interface CliDeps extends Streams {
   readonly clock: Clock;
   /** Sees a command's result before it is printed. */
   onResult?(result: CommandResult): void;
-  /** Calls `end` on each signal to end. Returns a function that stops listening. */
+  /** Calls `end` on each SIGINT or SIGTERM. Returns a function that stops listening. */
   onSignal(end: (signal: TerminationSignal) => void): () => void;
 }
 
@@ -81,10 +81,10 @@ function translateError(error: unknown, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;
-  if (error.code === 'commander.help') return new UsageError('no verb was given', 'Name one of the verbs above.');
+  if (error.code === 'commander.help') return new UsageError('no command was given', 'Name one of the commands above.');
   return new UsageError(
     error.message.replace(/^error: /, '').replace(/\s*\n\s*/g, ' '),
-    'See `ledgerhold --help`, or `--help` of the verb.',
+    'See `ledgerhold --help`, or `--help` of the command.',
   );
 }
 
