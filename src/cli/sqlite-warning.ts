@@ -1,7 +1,7 @@
-/** Node says at each start that its SQLite is new. Everything else that it warns of is still printed. Call it before SQLite is loaded. */
+/** Hides Node's warning that its SQLite module is experimental, and no other. Call it before SQLite is loaded. */
 export function muteSqliteWarning(): void {
   const { emitWarning } = process;
-  process.emitWarning = (...given: unknown[]) => {
-    if (!String(given[0]).startsWith('SQLite is an experimental')) Reflect.apply(emitWarning, process, given);
+  process.emitWarning = (...args: unknown[]) => {
+    if (!String(args[0]).startsWith('SQLite is an experimental')) Reflect.apply(emitWarning, process, args);
   };
 }

@@ -1,5 +1,5 @@
-import type { CliContext } from '../../cli/command.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
+import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { recheckMissingDisk } from '../../vault/members/check.ts';
@@ -8,70 +8,66 @@ import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import { formatBytes } from '../shared/format.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
-
-import { deployedDelivery } from './deployed-delivery.ts';
+import { openDeployedDelivery } from './deployed-delivery.ts';
 import type { OpenRegistry } from './members.ts';
 
-export interface DeliveredNow {
+export interface LocalDelivery {
   readonly ends: readonly DeliveryEnd[];
   readonly unreadable: readonly UnreadableMember[];
   /** Damage to a chain or to receipts. Everything else was delivered. */
   readonly damages: readonly LedgerholdError[];
 }
 
-export interface ToDeliver extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverOptions, 'now'> {
-  /** Chooses among the members of this machine; called once for each. Default: all of them. */
+export interface LocalDeliveryOptions extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverOptions, 'now'> {
+  /** Filters the members that this machine delivers to; called once for each. Default: all of them. */
   readonly takes?: (member: Member) => boolean;
 }
 
-/** Delivers and shows the progress. Rejects at the end with the first error that is no damage. */
+/** Delivers missing files from this machine. Damage is returned; any other error rejects once all deliveries end. */
 export async function deliverNow(
-  { note, signal }: Pick<CliContext, 'note' | 'signal'>,
+  { note, signal }: { readonly note: (message: string) => void; readonly signal: AbortSignal },
   registry: OpenRegistry,
-  { takes = () => true, now = false, ...told }: ToDeliver = {},
-): Promise<DeliveredNow> {
+  { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
+): Promise<LocalDelivery> {
   const signer = await openVaultSigner(registry.loaded, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
-  const meant = (await ownOf(registry, members)).filter(takes);
-  const ports = { ...registry, signer, signal, onObject: teller(note), ...told };
-  const { ends, failures } = await deliverAll(ports, meant, { now });
+  const selected = (await ownOf(registry, members)).filter(takes);
+  const ports = { ...registry, signer, signal, onObject: createProgressReporter(note), ...callbacks };
+  const { ends, failures } = await deliverAll(ports, selected, { now });
   const others = failures.filter((error) => !isDamage(error));
   if (others.length > 0) throw others[0];
   return { ends, unreadable, damages: failures.filter(isDamage) };
 }
 
-/** Has the config disabled this member? Then it gets nothing, and may leave. */
+/** Whether the config disables this member. A disabled member gets no deliveries, but may still leave. */
 export const isOff = ({ loaded }: Pick<OpenRegistry, 'loaded'>, { member }: Pick<Member, 'member'>): boolean =>
   loaded.config.members?.some(({ id, enabled }) => String(id) === member && !enabled) === true;
 
-/**
- * Resumes members whose missing disk is back. A member that cannot be checked stays as it is, and does not stop the others.
- */
-export async function takeUpReturned(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
+/** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
+export async function recheckMissingDisks(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
   const members = await ownOf(registry, (await readMembers(registry.vault)).members);
   await Promise.allSettled(members.filter(takes).map((member) => recheckMissingDisk(registry, member)));
 }
 
-/** The members that this machine delivers to, which a deployed delivery does not serve. */
+/** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */
 export async function ownOf(registry: OpenRegistry, members: readonly { readonly value: Member }[]): Promise<Member[]> {
-  const deployed = await deployedDelivery(registry);
+  const deployed = await openDeployedDelivery(registry);
   return members
     .map(({ value }) => value)
     .filter((member) => deployed?.serves(member) !== true && !isOff(registry, member));
 }
 
-/** Milliseconds between two lines of progress. */
-const TELL_EVERY_MS = 5_000;
+const PROGRESS_INTERVAL_MS = 5_000;
 
-function teller(note: CliContext['note']): (member: string, item: Deliverable) => void {
-  const sums = new Map<string, { objects: number; bytes: number; told: number }>();
+function createProgressReporter(note: (message: string) => void): (member: string, item: Deliverable) => void {
+  const sums = new Map<string, { objects: number; bytes: number; reportedAt: number }>();
   return (member, { size }) => {
-    const sum = sums.get(member) ?? { objects: 0, bytes: 0, told: performance.now() };
+    const sum = sums.get(member) ?? { objects: 0, bytes: 0, reportedAt: performance.now() };
     sums.set(member, sum);
     sum.objects += 1;
     sum.bytes += size;
-    if (performance.now() - sum.told < TELL_EVERY_MS) return;
-    sum.told = performance.now();
-    note(`${member}: ${sum.objects} objects, ${formatBytes(sum.bytes)} delivered so far`);
+    if (performance.now() - sum.reportedAt < PROGRESS_INTERVAL_MS) return;
+    sum.reportedAt = performance.now();
+    note(`${member}: ${formatCount(sum.objects, 'object')}, ${formatBytes(sum.bytes)} delivered so far`);
   };
 }

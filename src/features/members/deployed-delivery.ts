@@ -4,19 +4,19 @@ import { isOnAws } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { OpenRegistry } from './members.ts';
 
-/** The deliveries of a deployed network. Only they have the role that members' buckets allow. */
+/** The delivery workflow of a network deployed on AWS. Only it has the role that members' buckets allow. */
 export interface DeployedDelivery {
-  /** Does it deliver to this member? Not if the member has a folder: this machine must do that. */
+  /** Whether the workflow delivers to this member. This machine delivers to folders and to other S3 servers. */
   serves(member: Pick<Member, 'destination'>): boolean;
   /**
-   * Starts deliveries to all members that have none running. `acted`: the newest version of the registry; it starts only one
-   * execution. Resolves to the execution's id.
+   * Starts deliveries to all members that have none running. `changed` is a member's newest version: each version
+   * starts at most one execution. Resolves to the execution's id.
    */
-  start(acted?: Pick<Member, 'member' | 'n'>): Promise<string>;
+  start(changed?: Pick<Member, 'member' | 'n'>): Promise<string>;
 }
 
-/** Undefined if the network is not deployed. Makes no calls. */
-export async function deployedDelivery({
+/** Undefined if the network is not deployed. Makes no network calls. */
+export async function openDeployedDelivery({
   loaded: { config },
   clock,
 }: Pick<OpenRegistry, 'loaded' | 'clock'>): Promise<DeployedDelivery | undefined> {
@@ -24,15 +24,15 @@ export async function deployedDelivery({
   if (aws === undefined) return undefined;
   const { openExecutions } = await import('../../aws/executions.ts');
   const machine = getDeliveryMachineName(network);
-  const looks = openExecutions(aws, machine);
+  const executions = openExecutions(aws, machine);
   return {
     serves: ({ destination }) => isOnAws(destination),
-    start: async (acted) => {
+    start: async (changed) => {
       const now = clock.now();
-      if (acted === undefined) return looks.start(buildExecutionName('by', 'hand', now), {});
-      const name = buildMemberExecutionName(acted.member, now, acted.n);
+      if (changed === undefined) return executions.start(buildExecutionName('by', 'hand', now), {});
+      const name = buildMemberExecutionName(changed.member, now, changed.n);
       try {
-        return await looks.start(name, {});
+        return await executions.start(name, {});
       } catch (error) {
         if (!(error instanceof ExecutionNameTaken)) throw error;
         return buildExecutionArn(aws, machine, name);

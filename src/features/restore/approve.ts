@@ -1,41 +1,44 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { approvedText } from '../../cli/render/restore/approved.ts';
+import { hostname } from 'node:os';
+import * as z from 'zod';
 import { createProtocolLookup } from '../../config/restore-policy.ts';
+import type { RestorePlan } from '../../core/restore/plan.ts';
+import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { formatStatement } from '../../core/restore/takeover.ts';
-import { getNode, loadConfig, openSigner } from '../shared/config.ts';
-import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
+import { getNode, openSigner } from '../shared/config.ts';
+import type { BaseContext, Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
 import { approvePlan } from './apply/fence/approval.ts';
-import { type FencedFlags, personHere, userHere } from './plan/statement.ts';
 import { readPlan } from './plan-file.ts';
 
-export type ApproveFlags = TrustFlags & Pick<FencedFlags, 'because'>;
+export interface ApprovalRequest {
+  readonly plan: RestorePlan;
+  /** The approver's reason, which is recorded. */
+  readonly because?: string | undefined;
+}
 
-/** Records that this user agrees to a plan that somebody else will apply. */
-export async function restoreApprove(
-  shell: CliContext,
-  flags: ApproveFlags,
-  [file = '']: readonly string[],
-): Promise<CommandResult> {
-  const plan = await readPlan(shell.cwd, file);
-  if (plan.format === 'ledgerhold/chain-restore-plan/1') {
-    throw new UsageError('the restore of a chain needs no approval', 'It fills a new folder, and replaces nothing.');
-  }
-  const loaded = await loadConfig(shell);
-  const { because } = flags;
-  const by = formatStatement({ by: personHere(), ...(because !== undefined && { because }) });
-  const entry = await approvePlan(
-    plan,
-    { user: userHere(), by },
-    {
-      vault: await openPlanVault(shell, loaded, plan),
-      publicKeys: await publicKeysMeant(shell, flags),
-      protocolNamed: createProtocolLookup(getNode(loaded.config, plan.node)),
-      clock: shell.clock,
-      signal: shell.signal,
-      signer: await openSigner(loaded),
-    },
-  );
-  return { exit: 0, code: 'APPROVED', data: { approval: entry }, text: approvedText(plan, entry) };
+export const ApprovalJson = z.object({ approval: RestoreEntry });
+
+/** Reads a plan file. Rejects with `UsageError` for a chain's plan, which needs no approval. */
+export async function readPlanToApprove(ctx: BaseContext, file: string): Promise<RestorePlan> {
+  const plan = await readPlan(ctx.resolvePath('.'), file);
+  if (plan.format !== 'ledgerhold/chain-restore-plan/1') return plan;
+  throw new UsageError('the restore of a chain needs no approval', 'It fills a new folder, and replaces nothing.');
+}
+
+/** Records that the actor approves a plan that somebody else will apply. */
+export async function approveRestore(
+  ctx: Context,
+  { plan, because }: ApprovalRequest,
+): Promise<{ readonly approval: RestoreEntry }> {
+  const by = formatStatement({ by: `${ctx.actor} on ${hostname()}`, ...(because !== undefined && { because }) });
+  const options = {
+    vault: await openPlanVault(ctx, ctx, plan),
+    publicKeys: await ctx.readTrustedKeys(),
+    protocolNamed: createProtocolLookup(getNode(ctx.config, plan.node)),
+    clock: ctx.clock,
+    signal: ctx.signal,
+    signer: await openSigner(ctx),
+  };
+  return { approval: await approvePlan(plan, { user: ctx.actor, by }, options) };
 }

@@ -1,24 +1,43 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { awaitedText, type DedupWait, progressOf } from '../../cli/render/restore/await-dedup.ts';
+import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { parseUserTime } from '../../core/parse-time.ts';
-import { computeWaitProgress } from '../../core/restore/waits.ts';
+import { computeWaitProgress, type WaitProgress } from '../../core/restore/waits.ts';
 import { HostUnreachable, RequestTimedOut } from '../../io/http-errors.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
 import { createLedgerApi, type LedgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { fetchSynchronizerTimes, type SynchronizerTime } from '../../protocols/canton-users/times.ts';
-import { loadConfig } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { secondsOf, toleranceOf } from './plan/tolerance.ts';
-import { usersNode } from './plan/users/read.ts';
+import { getUsersNode } from './plan/users/read.ts';
 
-export interface AwaitDedupFlags {
+export interface DeduplicationRequest {
   readonly node?: string;
+  /** When the old participant was stopped, in the config's time zone unless it has an offset. Default: now. */
   readonly stopped?: string;
+  /** The synchronizer's ledger-time tolerance, such as `90 seconds`. */
   readonly tolerance?: string;
+  /** Called with the conditions that do not hold yet: when they change, and otherwise once a minute. */
+  readonly onPending?: (waits: readonly DedupWait[]) => void;
+}
+
+/** One condition, and each connected synchronizer's progress towards it. */
+export interface DedupWait {
+  readonly id: string;
+  readonly text: string;
+  readonly progress: readonly WaitProgress[];
+}
+
+export interface Deduplication {
+  readonly ledgerApi: string;
+  readonly stoppedBy: string;
+  /** Disconnected synchronizers for which deduplication does not work yet. */
+  readonly notConnected: readonly string[];
+  readonly waits: readonly DedupWait[];
 }
 
 export const TimesNotShown = defineError('TimesNotShown', 'unknown', (where: string) => [
@@ -26,77 +45,70 @@ export const TimesNotShown = defineError('TimesNotShown', 'unknown', (where: str
   'Use `ledgerhold restore check PLAN --wait`, which reads the participant’s database.',
 ]);
 
-const PAUSE_SECONDS = 5;
-/** While nothing else changes. */
-const NOTE_MS = 60_000;
+const POLL_SECONDS = 5;
+const REPORT_INTERVAL_MS = 60_000;
 
-/** Watches a restored participant until it refuses again a command that it has had before its stop. */
-export async function restoreAwaitDedup(shell: CliContext, flags: AwaitDedupFlags): Promise<CommandResult> {
-  const loaded = await loadConfig(shell);
-  const node = usersNode(loaded, flags.node);
-  const now = () => shell.clock.now();
-  const stoppedBy = stopOf(flags.stopped, loaded.config.timeZone, now());
-  const tolerance = toleranceOf(flags.tolerance);
-  const api = createLedgerApi(node, createNodePorts(loaded, now, shell.signal));
-  const noted = { open: '', at: Number.NEGATIVE_INFINITY };
+/** Polls a restored participant until it again rejects duplicates of the commands that it received before its stop. */
+export async function awaitDeduplication(ctx: Context, request: DeduplicationRequest): Promise<Deduplication> {
+  const node = getUsersNode(ctx.config, request.node);
+  const { ledgerApi } = node;
+  const now = () => ctx.clock.now();
+  const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, now());
+  const tolerance = toleranceOf(request.tolerance);
+  const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
+  let reported = { state: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {
-    const times = await timesOrSilence(api);
-    if (times !== 'silent' && times === undefined) throw new TimesNotShown(node.ledgerApi);
-    const [connected, others] = times === 'silent' ? [[], []] : byConnection(times);
+    const times = await fetchTimesIfReachable(api);
+    if (times === undefined) throw new TimesNotShown(ledgerApi);
+    const synchronizers = times === 'unreachable' ? [] : times;
+    const connected = synchronizers.filter(({ isConnected }) => isConnected);
     const waits = deduplicationWaits.map((wait): DedupWait => {
       const needed = { stoppedBy: stoppedBy.getTime(), seconds: secondsOf(wait, tolerance) };
       return { id: wait.id, text: wait.text, progress: computeWaitProgress(connected, needed) };
     });
-    const open = waits.filter(isOpen);
-    if (open.length === 0) {
-      const notConnected = behindIn(others, waits);
-      for (const source of notConnected) shell.warn(`${source}: ${NOT_CONNECTED}`);
-      const told = { ledgerApi: node.ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected };
-      const nouns = { ...told, waits: waits.map(waitNouns) };
-      return { exit: 0, code: 'DEDUPLICATES', data: nouns, text: awaitedText(waits) };
+    const pending = waits.filter(isPending);
+    if (pending.length === 0) {
+      const notConnected = listLaggingDisconnected(synchronizers, waits);
+      for (const source of notConnected) ctx.report({ type: 'warning', message: `${source}: ${NOT_CONNECTED}` });
+      return { ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected, waits };
     }
-    const names = [times === 'silent', ...open.map(({ id }) => id)].join(' ');
-    if (names !== noted.open || now().getTime() - noted.at >= NOTE_MS) {
-      Object.assign(noted, { open: names, at: now().getTime() });
-      const lines = times === 'silent' ? [`${node.ledgerApi} does not answer yet`] : progressOf(open);
-      for (const line of lines) shell.note(line);
+    const state = [times === 'unreachable', ...pending.map(({ id }) => id)].join(' ');
+    if (state !== reported.state || now().getTime() - reported.at >= REPORT_INTERVAL_MS) {
+      reported = { state, at: now().getTime() };
+      if (times === 'unreachable') ctx.report({ type: 'progress', message: `${ledgerApi} does not answer yet` });
+      else request.onPending?.(pending);
     }
-    await pause(PAUSE_SECONDS, shell.signal);
+    await pause(POLL_SECONDS, ctx.signal);
   }
 }
 
-/** A restored participant may still start. */
-async function timesOrSilence(api: LedgerApi): Promise<Awaited<ReturnType<typeof fetchSynchronizerTimes>> | 'silent'> {
+/** An unreachable participant is not an error, because it may still be starting. */
+async function fetchTimesIfReachable(
+  api: LedgerApi,
+): Promise<Awaited<ReturnType<typeof fetchSynchronizerTimes>> | 'unreachable'> {
   try {
     return await fetchSynchronizerTimes(api);
   } catch (error) {
-    const mayStart = [HostUnreachable, RequestTimedOut, RpcUnavailable].some((each) => error instanceof each);
-    if (mayStart) return 'silent';
+    const mayBeStarting = [HostUnreachable, RequestTimedOut, RpcUnavailable].some((each) => error instanceof each);
+    if (mayBeStarting) return 'unreachable';
     throw error;
   }
 }
 
-const isOpen = ({ progress }: DedupWait): boolean => progress.length === 0 || progress.some(({ isOver }) => !isOver);
+const isPending = ({ progress }: DedupWait): boolean => progress.length === 0 || progress.some(({ isOver }) => !isOver);
 
 const NOT_CONNECTED =
   'the participant is not connected to it, so submit no commands there. Connect it, and then run this again.';
 
-const byConnection = (times: readonly SynchronizerTime[]) =>
-  [times.filter(({ isConnected }) => isConnected), times.filter(({ isConnected }) => !isConnected)] as const;
-
-/** Those that have not passed what the connected ones have. */
-function behindIn(others: readonly SynchronizerTime[], waits: readonly DedupWait[]): string[] {
+/** The disconnected synchronizers whose time has not passed what the waits require. */
+function listLaggingDisconnected(times: readonly SynchronizerTime[], waits: readonly DedupWait[]): string[] {
   const needed = waits.flatMap(({ progress }) => progress.map((each) => each.needed));
-  return others.filter(({ value }) => needed.some((each) => BigInt(value) <= each)).map(({ source }) => source);
+  return times
+    .filter(({ isConnected, value }) => !isConnected && needed.some((each) => BigInt(value) <= each))
+    .map(({ source }) => source);
 }
 
-/** JSON has no `bigint`. */
-const waitNouns = ({ progress, ...wait }: DedupWait) => ({
-  ...wait,
-  progress: progress.map((each) => ({ ...each, reached: String(each.reached), needed: String(each.needed) })),
-});
-
-function stopOf(text: string | undefined, timeZone: string, now: Date): Date {
+function parseStopTime(text: string | undefined, timeZone: string, now: Date): Date {
   if (text === undefined) return now;
   const time = parseUserTime(text, timeZone);
   const remedy = `Write it as 2026-11-21T08:00 (${timeZone}) or 2026-11-21T08:00:00Z.`;
@@ -104,3 +116,25 @@ function stopOf(text: string | undefined, timeZone: string, now: Date): Date {
   if (time.instant > now) throw new UsageError(`--stopped ${text} is later than now`, remedy);
   return time.instant;
 }
+
+export const DeduplicationJson = z.object({
+  ledgerApi: z.string(),
+  stoppedBy: z.string(),
+  notConnected: z.array(z.string()),
+  waits: z.array(
+    z.object({
+      id: z.string(),
+      text: z.string(),
+      /** The times are microseconds since 1970, as decimal text. */
+      progress: z.array(z.object({ source: z.string(), reached: z.string(), needed: z.string(), isOver: z.boolean() })),
+    }),
+  ),
+});
+
+export const toDeduplicationJson = ({ waits, ...fields }: Deduplication): Json<typeof DeduplicationJson> => ({
+  ...fields,
+  waits: waits.map(({ progress, ...wait }) => ({
+    ...wait,
+    progress: progress.map((each) => ({ ...each, reached: String(each.reached), needed: String(each.needed) })),
+  })),
+});

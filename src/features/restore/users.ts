@@ -1,66 +1,86 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { usersText } from '../../cli/render/restore/users.ts';
+import * as z from 'zod';
 import { formatSetId } from '../../core/names.ts';
+import { UsersDocument } from '../../protocols/canton-users/document.ts';
 import { createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { type RestoreUsersResult, restoreMissingUsers } from '../../protocols/canton-users/restore-users.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
 import { type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
-import { type LoadedConfig, loadConfig } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
-import { vaultMeant } from '../shared/vaults.ts';
-import { newestUsable, refuseMixed } from './plan/choose-set.ts';
-import { beforeRestore } from './plan/users/captures.ts';
-import { usersIn, usersNode } from './plan/users/read.ts';
+import { newestUsable } from './plan/choose-set.ts';
+import { findCaptureBeforeRestore } from './plan/users/captures.ts';
+import { getUsersNode, readVerifiedUsers } from './plan/users/read.ts';
 
-export interface UsersFlags extends TrustFlags {
-  readonly dryRun?: boolean;
-  readonly caughtUp?: boolean;
+export interface RestoreUsersRequest {
   readonly node?: string;
+  /** Default: the last capture before the participant was restored. */
   readonly set?: string;
+  /** The age identity file, or `kms`. */
   readonly identity?: string;
+  readonly dryRun?: boolean;
+  /** Before Canton 3.6: the operator confirms that the participant has caught up, so that parties are created too. */
+  readonly caughtUp?: boolean;
 }
 
-/** Creates the users, rights, identity providers and parties that a restored participant lacks. */
-export async function restoreUsers(shell: CliContext, flags: UsersFlags): Promise<CommandResult> {
-  refuseMixed(flags.node, flags.set);
-  const loaded = await loadConfig(shell);
-  const node = usersNode(loaded, flags.node);
-  const vault = await vaultMeant(shell, flags);
-  const publicKeys = await publicKeysMeant(shell, flags);
-  const options = { vault, publicKeys, protocolNamed: getProtocol, signal: shell.signal };
-  const meant =
-    flags.set === undefined
-      ? await captureMeant(shell, loaded, node.name, options)
-      : (await findSet(vault, flags.set, node.name)).manifest.value;
-  const set = await verifySingleSet(meant.node, meant.seq, options);
-  const users = await usersIn(shell, set, options, flags.identity);
-  const now = () => shell.clock.now();
-  const api = createLedgerApi(node, createNodePorts(loaded, now, shell.signal));
-  const dryRun = flags.dryRun === true;
-  const result = await restoreMissingUsers(api, users, { dryRun, caughtUp: flags.caughtUp === true, now });
-  const told = { ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
-  return { ...endOf(result, dryRun), data: told, text: usersText(told, now()) };
+export interface RestoredUsers extends RestoreUsersResult {
+  readonly status: 'PREVIEWED' | 'USERS_RESTORED' | 'USERS_MISSING';
+  readonly set: string;
+  readonly capturedAt: string;
+  readonly ledgerApi: string;
+  readonly dryRun: boolean;
 }
 
-/** The newest capture, but none that shows the participant as the restore has left it. */
-async function captureMeant(
-  shell: CliContext,
-  { config }: LoadedConfig,
+/** Creates the users, rights, identity providers and parties that a restored participant is missing. */
+export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): Promise<RestoredUsers> {
+  const node = getUsersNode(ctx.config, request.node);
+  const vault = await ctx.openVault();
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  const capture =
+    request.set === undefined
+      ? await chooseCapture(ctx, node.name, options)
+      : (await findSet(vault, request.set, node.name)).manifest.value;
+  const set = await verifySingleSet(capture.node, capture.seq, options);
+  const users = await readVerifiedUsers(ctx, set, vault, request.identity);
+  const now = () => ctx.clock.now();
+  const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
+  const dryRun = request.dryRun === true;
+  const result = await restoreMissingUsers(api, users, { dryRun, caughtUp: request.caughtUp === true, now });
+  const status = dryRun ? 'PREVIEWED' : result.failed.length === 0 ? 'USERS_RESTORED' : 'USERS_MISSING';
+  return { status, ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
+}
+
+/** Chooses the newest capture from before the participant's restore. Later ones are missing what the restore lost. */
+async function chooseCapture(
+  ctx: Context,
   node: string,
   options: VerifySetOptions,
 ): Promise<{ readonly node: string; readonly seq: number }> {
-  const now = shell.clock.now();
-  const before = await beforeRestore(options.vault, config, node, now.toISOString());
+  const now = ctx.clock.now();
+  const before = await findCaptureBeforeRestore(options.vault, ctx.config, node, now.toISOString());
   if (before !== undefined) {
-    const ids = `${formatSetId(node, before.capture.seq)} is the last capture before the participant was restored`;
-    shell.note(`${ids}, at ${before.restoredAt}. To take a later one, name it with --set.`);
+    const chosen = `${formatSetId(node, before.capture.seq)} is the last capture before the participant was restored`;
+    const message = `${chosen}, at ${before.restoredAt}. To take a later one, name it with --set.`;
+    ctx.report({ type: 'progress', message });
   }
   return newestUsable(node, now, { ...options, upTo: before?.capture.seq });
 }
 
-function endOf({ failed }: RestoreUsersResult, dryRun: boolean): Pick<CommandResult, 'exit' | 'code'> {
-  if (dryRun) return { exit: 0, code: 'PREVIEWED' };
-  return failed.length === 0 ? { exit: 0, code: 'USERS_RESTORED' } : { exit: 4, code: 'USERS_MISSING' };
-}
+const Lines = z.array(z.string());
+
+export const RestoredUsersJson = z.object({
+  missing: UsersDocument.omit({ format: true, participant: true, at: true }).extend({
+    rights: UsersDocument.shape.users,
+  }),
+  created: Lines,
+  failed: Lines,
+  byHand: Lines,
+  differs: Lines,
+  set: z.string(),
+  capturedAt: z.string(),
+  ledgerApi: z.string(),
+  dryRun: z.boolean(),
+});
+
+export const toRestoredUsersJson = ({ status: _, ...fields }: RestoredUsers): Json<typeof RestoredUsersJson> => fields;

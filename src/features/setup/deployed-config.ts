@@ -5,7 +5,7 @@ import { defineError } from '../../core/errors.ts';
 /** The file has no outputs of this network's first stack. */
 export const OutputsMissing = defineError('OutputsMissing', 'usage');
 
-/** The config has a shape in which this cannot replace a value. */
+/** The config's YAML layout does not allow replacing a value in place. */
 export const NotWritable = defineError('NotWritable', 'usage', (key: string, value: string) => [
   `${key} cannot be replaced in this file`,
   `Write it yourself: ${key}: ${value}`,
@@ -23,16 +23,16 @@ const Outputs = z.record(z.string(), z.record(z.string(), z.string()));
 const Vault = z.object({ s3: z.object({ prefix: z.string() }) });
 
 /** Finds the parts of a network in the outputs of all stacks. Throws `OutputsMissing`. */
-export function deployedParts(outputs: unknown, network: string | undefined): DeployedParts {
+export function findDeployedParts(outputs: unknown, network: string | undefined): DeployedParts {
   const stacks = Outputs.safeParse(outputs).data ?? {};
   for (const stack of Object.values(stacks)) {
     for (const [name, vault] of Object.entries(stack)) {
       const [, before] = /^(.*)VaultForConfig/.exec(name) ?? [];
-      if (before === undefined || prefixOf(vault) !== network) continue;
-      const named = (part: string) =>
+      if (before === undefined || parseVaultPrefix(vault) !== network) continue;
+      const findOutput = (part: string) =>
         Object.entries(stack).find(([key]) => key.startsWith(`${before}${part}ForConfig`))?.[1];
-      const signing = named('Signing');
-      const encryption = named('Encryption');
+      const signing = findOutput('Signing');
+      const encryption = findOutput('Encryption');
       if (signing !== undefined && encryption !== undefined) return { vault, signing, encryption };
     }
   }
@@ -42,23 +42,23 @@ export function deployedParts(outputs: unknown, network: string | undefined): De
   );
 }
 
-const prefixOf = (vault: string): string | undefined => Vault.safeParse(parse(vault)).data?.s3.prefix;
+const parseVaultPrefix = (vault: string): string | undefined => Vault.safeParse(parse(vault)).data?.s3.prefix;
 
-/** The name in a config that may lack other parts. Undefined if it has none. */
-export function networkIn(text: string): string | undefined {
+/** Reads `network` from a config that may still be incomplete. Undefined if it has none. */
+export function findNetworkName(text: string): string | undefined {
   const name: unknown = parseDocument(text).get('network');
   return typeof name === 'string' ? name : undefined;
 }
 
 /**
- * Writes these parts into a config, and leaves all other characters as they are. An `encryption` that is there stays: it
- * is for nodes that this machine backs up. So do earlier signing keys. Throws `NotWritable`.
+ * Writes these parts into a config, and leaves all other characters as they are. Keeps earlier signing keys, and an
+ * existing `encryption`, which is for nodes that this machine backs up. Throws `NotWritable`.
  */
 export function withParts(text: string, { vault, signing, encryption }: DeployedParts): string {
-  const has = parseDocument(text).has('encryption');
+  const hasEncryption = parseDocument(text).has('encryption');
   const earlier = parseDocument(text).getIn(['signing', 'earlier']);
   const signed = earlier === undefined ? signing : signing.replace(/ }$/, `, earlier: ${JSON.stringify(earlier)} }`);
-  const parts = { vault, signing: signed, ...(!has && { encryption }) };
+  const parts = { vault, signing: signed, ...(!hasEncryption && { encryption }) };
   return Object.entries(parts).reduce((before, [key, value]) => withPart(before, key, value), text);
 }
 
@@ -67,8 +67,8 @@ function withPart(text: string, key: string, value: string): string {
   if (!isMap(contents)) throw new NotWritable(key, value);
   const changed = splice(text, contents as YAMLMap<Ranged, Ranged>, key, value);
   const after = parseDocument(changed);
-  const isThere = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
-  if (!isThere) throw new NotWritable(key, value);
+  const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
+  if (!isWritten) throw new NotWritable(key, value);
   return changed;
 }
 
@@ -79,7 +79,7 @@ function withPart(text: string, key: string, value: string): string {
 export function withRetained(text: string, retained: object): string {
   const value = stringify(retained, { collectionStyle: 'flow', lineWidth: 0 }).trim();
   const aws = parseDocument(text).get('aws');
-  const [start, end] = isMap(aws) ? placeIn(aws as YAMLMap<Ranged, Ranged>) : [];
+  const [start, end] = isMap(aws) ? findRetainedRange(aws as YAMLMap<Ranged, Ranged>) : [];
   if (!isMap(aws) || start === undefined) throw new NotWritable('aws.retained', value);
   const column = start - (text.lastIndexOf('\n', start - 1) + 1);
   const added = aws.flow === true ? `{ retained: ${value},` : `retained: ${value}\n${' '.repeat(column)}`;
@@ -88,20 +88,20 @@ export function withRetained(text: string, retained: object): string {
       ? text.slice(0, start) + added + text.slice(aws.flow === true ? start + 1 : start)
       : text.slice(0, start) + value + (text.slice(start, end).endsWith('\n') ? '\n' : '') + text.slice(end);
   const after = parseDocument(changed);
-  const isThere = after.errors.length === 0 && JSON.stringify(after.toJS().aws.retained) === JSON.stringify(retained);
-  if (!isThere) throw new NotWritable('aws.retained', value);
+  const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS().aws.retained) === JSON.stringify(retained);
+  if (!isWritten) throw new NotWritable('aws.retained', value);
   return changed;
 }
 
-/** Where `retained` is: its start and end; else where it can be added. */
-function placeIn({ items, range }: YAMLMap<Ranged, Ranged>): readonly (number | undefined)[] {
-  const there = items.find(({ key }) => key.value === 'retained')?.value?.range;
-  return there === undefined || there === null ? [range?.[0]] : [there[0], there[1]];
+/** The start and end offsets of the value of `retained`, or only the offset at which it can be added. */
+function findRetainedRange({ items, range }: YAMLMap<Ranged, Ranged>): readonly (number | undefined)[] {
+  const existing = items.find(({ key }) => key.value === 'retained')?.value?.range;
+  return existing === undefined || existing === null ? [range?.[0]] : [existing[0], existing[1]];
 }
 
 interface Ranged {
   readonly value?: unknown;
-  /** Where it starts, and where its value ends. */
+  /** The offsets of the start of the YAML node, the end of its value, and its end. */
   readonly range?: readonly [number, number, number] | null;
 }
 

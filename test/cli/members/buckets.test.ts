@@ -5,7 +5,8 @@ import { mockClient } from 'aws-sdk-client-mock';
 import type { Config } from '../../../src/config/schema.ts';
 import type { MemberDestination } from '../../../src/core/members/destination.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { destinationMeant, destinationsOf } from '../../../src/features/members/members.ts';
+import { createDestinationOpener } from '../../../src/features/members/open-destination.ts';
+import { resolveDestination } from '../../../src/features/members/resolve-destination.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -39,7 +40,10 @@ afterEach(async () => {
 });
 
 async function opened(vault: Config['vault'], destination = ON_AWS) {
-  const destinationOf = await destinationsOf({ config: { vault } as Config, path: String }, { now: () => NOW });
+  const destinationOf = await createDestinationOpener(
+    { config: { vault } as Config, path: String },
+    { now: () => NOW },
+  );
   return destinationOf({ network: 'acme', member: 'bank-a', destination } as Member);
 }
 
@@ -96,9 +100,9 @@ test.each(['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const)(
   'a folder and what is said of a bucket, its %s, exclude each other',
   (flag) => {
     const loaded = { config: {}, path: (path: string) => path } as LoadedConfig;
-    const meant = () => destinationMeant(loaded, 'bank-a', { folder: '/f', [flag]: 'x' });
+    const meant = () => resolveDestination(loaded, 'bank-a', { folder: '/f', [flag]: 'x' });
     expect(meant).toThrow(/^--folder and --[a-z-]+ are given together$/);
-    expect(destinationMeant(loaded, 'bank-a', { folder: '/f' })).toEqual({ kind: 'folder', path: '/f' });
+    expect(resolveDestination(loaded, 'bank-a', { folder: '/f' })).toEqual({ kind: 'folder', path: '/f' });
   },
 );
 
@@ -117,32 +121,32 @@ describe('a bucket is refused when it is registered', () => {
     [{ s3: { bucket: 'vault', endpoint: 'https://s3.bank/' } }, {}],
     [{ s3: { bucket: 'vault', endpoint: 'http://127.0.0.1:9000' } }, { endpoint: 'http://localhost:9000' }],
   ])('that is the vault’s own: %j and %j', (vault, more) => {
-    expect(() => destinationMeant(loaded(vault), 'bank-a', { ...flags, ...more })).toThrow('own bucket');
+    expect(() => resolveDestination(loaded(vault), 'bank-a', { ...flags, ...more })).toThrow('own bucket');
   });
 
   test.each(['auto', 'fr-par', 'garage'])('in a region %s on AWS, and not on a server that calls it so', (region) => {
     const meant = (more: object) =>
-      destinationMeant(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
+      resolveDestination(loaded({ folder: '/vault' }), 'bank-a', { ...flags, region, ...more });
     expect(() => meant({})).toThrow('--region: write a Region as in eu-central-1');
     expect(meant({ endpoint: 'https://s3.member' })).toMatchObject({ region });
   });
 
   test('and not for its name alone, on another server', () => {
     const elsewhere = { ...flags, endpoint: 'https://s3.member' };
-    expect(destinationMeant(loaded({ s3: { bucket: 'vault' } }), 'bank-a', elsewhere)).toMatchObject({
+    expect(resolveDestination(loaded({ s3: { bucket: 'vault' } }), 'bank-a', elsewhere)).toMatchObject({
       bucket: 'vault',
     });
   });
 
   test.each(['cn-north-1', 'us-gov-west-1'])('that is in %s, of another partition', (region) => {
-    const meant = () => destinationMeant(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
+    const meant = () => resolveDestination(loaded({ folder: '/v' }), 'bank-a', { ...flags, region });
     expect(meant).toThrow('another partition');
   });
 
   test('but not one in the partition of the operator, such as China', () => {
     const inChina = loaded({ s3: { bucket: 'ours', region: 'cn-north-1' } });
     const region = 'cn-northwest-1';
-    expect(destinationMeant(inChina, 'bank-a', { ...flags, region })).toMatchObject({ region });
-    expect(() => destinationMeant(inChina, 'bank-a', flags)).toThrow('another partition');
+    expect(resolveDestination(inChina, 'bank-a', { ...flags, region })).toMatchObject({ region });
+    expect(() => resolveDestination(inChina, 'bank-a', flags)).toThrow('another partition');
   });
 });

@@ -1,55 +1,27 @@
 import type { Command } from 'commander';
-import { compareRows } from '../../../features/lightning/commands/compare-rows.ts';
-import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
-import { compareSecret } from '../../../features/lightning/commands/secret.ts';
-import { type LightningdConfig, readLightningdConfig } from '../../../features/lightning/plugin/lightningd-config.ts';
-import { type PrecheckResult, runPrecheck } from '../../../features/lightning/plugin/precheck.ts';
-import { findSettings } from '../../../features/lightning/plugin/settings.ts';
+import { checkBeforeStart } from '../../../features/lightning/use-cases/check.ts';
+import { StartCheckJson, toStartCheckJson } from '../../../features/lightning/use-cases/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatSecretStep } from '../../render/lightning/secret-steps.ts';
+import { createBaseContext } from '../../context.ts';
+import { formatStartCheck } from '../../render/lightning/results.ts';
+import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 
-interface Options {
-  readonly rows?: boolean;
-}
-
-export function checkVerb(command: Command, act: HandlerFactory): void {
+export function defineCheck(command: Command, act: HandlerFactory): void {
   command
-    .description('before lightningd starts: whether every change of its database will be on the replica')
+    .description('before lightningd starts, check that every change to its database will be replicated')
     .option('--rows', 'compare every row with the newest database of the replica, which can take minutes')
     .argument(...LIGHTNINGD_ARGUMENTS)
-    .action(act<Options>(check));
+    .action(act(runCheck));
 }
 
-export async function check(shell: CliContext, { rows }: Options, args: readonly string[]): Promise<CommandResult> {
-  const { cwd, env } = shell;
-  const config = await readLightningdConfig({ args, cwd, home: env['HOME'] ?? cwd });
-  const versions = await runPrecheck(config, env);
-  const isInStep = versions.problems.length + versions.open.length === 0;
-  const database = rows === true && isInStep ? await compareRows(await replicaOf(shell, args)) : versions;
-  const secret = checkSecret(config, versions.nodeId);
-  const problems = [...database.problems, ...secret.problems];
-  const open = [...database.open, ...secret.open];
-  const { spool } = (await findSettings(config.folder)) ?? {};
-  const isGuarded = problems.length === 0;
-  const later = open.map((each) => `Not checked: ${each}.`);
+async function runCheck(cli: CliContext, flags: { rows?: boolean }, args: readonly string[]): Promise<CommandResult> {
+  const check = await checkBeforeStart(createBaseContext(cli), { ...flags, args });
+  const exit = check.status === 'GUARDED' ? 0 : 1;
   return {
-    exit: isGuarded ? 0 : 1,
-    code: isGuarded ? 'GUARDED' : 'UNGUARDED',
-    data: { folder: config.folder, problems, open },
-    text: isGuarded
-      ? [
-          `lightningd can start: each change of its database is replicated before it counts${spool === undefined ? '' : ', or goes to the spool'}.`,
-          ...later,
-        ]
-      : ['Do not start lightningd:', ...problems.map((problem) => `  ${problem}.`), ...later],
+    exit,
+    code: check.status,
+    data: toStartCheckJson(check),
+    schema: StartCheckJson,
+    text: formatStartCheck(check),
   };
-}
-
-function checkSecret(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
-  // A new node takes any secret, or makes one.
-  if (nodeId === undefined) return { problems: [], open: [] };
-  const secret = compareSecret(config, nodeId);
-  if (secret.kind === 'unchecked') return { problems: [], open: [secret.why] };
-  const step = formatSecretStep(secret, config.folder);
-  return { problems: step === undefined ? [] : [step], open: [] };
 }

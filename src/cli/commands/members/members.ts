@@ -1,19 +1,34 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { MemberChange } from '../../../core/members/api.ts';
+import { type AddMemberRequest, addMember } from '../../../features/members/add.ts';
+import { checkMembers } from '../../../features/members/check.ts';
+import * as json from '../../../features/members/json.ts';
+import { listMembers } from '../../../features/members/list.ts';
+import type { MemberResult } from '../../../features/members/member-result.ts';
+import { exportReceipts } from '../../../features/members/receipts.ts';
+import { resumeMember } from '../../../features/members/resume.ts';
 import {
-  type AddFlags,
-  membersAdd,
-  membersCheck,
-  membersList,
-  membersRemove,
-  membersResume,
-  membersSuspend,
-} from '../../../features/members/acts.ts';
-import { type MembersPolicyFlags, membersPolicy } from '../../../features/members/commands/policy.ts';
-import { membersReceipts } from '../../../features/members/receipts.ts';
-import { membersSet, type SetFlags } from '../../../features/members/settings.ts';
-import type { HandlerFactory } from '../../command.ts';
-import { TEMPLATES } from '../../render/members/templates.ts';
+  assertValidReason,
+  changeMemberSettings,
+  removeMember,
+  suspendMember,
+} from '../../../features/members/update.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
+import { formatChecks, formatMemberList, formatMemberResult, formatReceipts } from '../../render/members/members.ts';
+import { definePolicy } from './policy.ts';
+
+type Args = readonly string[];
+type AddFlags = Omit<AddMemberRequest, 'member'>;
+
+interface SetFlags {
+  readonly target?: boolean;
+  readonly chains?: string[];
+  readonly allChains?: boolean;
+  readonly chainFiles?: boolean;
+}
 
 const ID = ['<id>', 'as in the configuration or `members list`'] as const;
 
@@ -21,7 +36,7 @@ const WITH_FILES = ['--chain-files', 'also deliver chain files, which is the def
 const WITHOUT_FILES = ['--no-chain-files', 'deliver only records, evidence and manifests, to a witness'] as const;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.command('list').description('every member: state, destination, lag, last error').action(act(membersList));
+  command.command('list').description('list members: state, destination, lag, last error').action(act(runList));
   command
     .command('add')
     .description('register or change a destination, and check it; deliveries start with --deliver or resume')
@@ -36,31 +51,33 @@ export function define(command: Command, act: HandlerFactory): void {
     .option(...WITHOUT_FILES)
     .option('--again', 'register the same destination again: everything is delivered again, existing files stay')
     .option('--deliver', 'deliver all earlier and new files, if the check finds no error')
-    .action(act<AddFlags>(membersAdd));
+    .action(act(membersAdd));
   command
     .command('check')
     .description('test destinations: write a canary, and try to overwrite and delete it, which must be refused')
     .argument('[id]', 'default: all registered members')
-    .action(act(membersCheck));
+    .action(act(runCheck));
   command
     .command('set')
-    .description('change what it gets from now on; other settings and its files stay')
+    .description('change what a member receives from now on; its other settings and files stay')
     .argument(...ID)
     .option('--target', 'deliver all missing files, also those from a pause, and then new ones')
     .option('--no-target', 'pause deliveries until --target; the member itself may also end the pause')
     .addOption(
-      new Option('--chains <names>', 'only these, separated by commas').argParser(chains).conflicts('allChains'),
+      new Option('--chains <names>', 'only these chains, separated by commas')
+        .argParser(parseChains)
+        .conflicts('allChains'),
     )
     .option('--all-chains', 'every chain, also future ones')
     .option(...WITH_FILES)
     .option(...WITHOUT_FILES)
-    .action(act<SetFlags>(membersSet));
+    .action(act(runSet));
   command
     .command('suspend')
-    .description('stop deliveries; its files stay')
+    .description('stop deliveries to a member; its files stay')
     .argument(...ID)
     .option('--reason <text>', 'shown in the registry and in status')
-    .action(act<{ reason?: string }>(membersSuspend));
+    .action(act(runSuspend));
   command
     .command('resume')
     .description('check the destination, then deliver all missing and new files')
@@ -68,37 +85,78 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act(membersResume));
   command
     .command('remove')
-    .description('the member leaves: it keeps its files, and gets no more')
+    .description('remove a member: it keeps its files, and receives no more')
     .argument(...ID)
-    .action(act(membersRemove));
+    .action(act(runRemove));
   command
     .command('receipts')
-    .description('its signed receipts, oldest first, and proofs of what was read back there')
+    .description('show a member’s signed delivery receipts and read-back proofs, oldest first')
     .argument(...ID)
     .option(
       '--out <folder>',
       'write the original files with their signatures, and proofs into `proofs`; --json prints both',
     )
-    .action(act<{ out?: string }>(membersReceipts));
-  command
-    .command('policy')
-    .description('print a template for the member’s account: a bucket that only allows us to add files')
-    .addOption(
-      new Option('--for <tool>', 'the tool for the template; json: only the policy, for an existing bucket')
-        .choices(TEMPLATES)
-        .makeOptionMandatory(),
-    )
-    .option('--member <id>', 'default: the only one in the configuration')
-    .option('--bucket <name>', 'its bucket; default: from the configuration, or an account-regional name')
-    .option('--kms [arn]', 'encrypt with a key of the member: this one, or a new one')
-    .option('--object-lock-days <days>', 'lock delivered files for so many days, in governance mode')
-    .option('--grant-reads', 'allow us to read delivered files, to prove that they have not changed')
-    .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
-    .action(act<MembersPolicyFlags>(membersPolicy));
+    .action(act(runReceipts));
+  definePolicy(command, act);
 }
 
-function chains(text: string): readonly string[] {
+function parseChains(text: string): readonly string[] {
   const parsed = MemberChange.shape.chains.safeParse([...new Set(text.split(','))]);
   if (parsed.success && parsed.data) return parsed.data;
   throw new InvalidArgumentError('give names of chains, 100 at most, such as one,another.');
 }
+
+async function runList(cli: CliContext): Promise<CommandResult> {
+  const list = await listMembers(await loadContext(cli));
+  const exit = list.status === 'DAMAGED' ? 1 : 0;
+  const text = formatMemberList(list, cli.clock.now());
+  return { exit, code: list.status, data: json.toMemberListJson(list), schema: json.MemberListJson, text };
+}
+
+export const membersAdd = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await addMember(await loadContext(cli), { ...flags, member }));
+
+async function runCheck(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
+  const checks = await checkMembers(await loadContext(cli), { member });
+  const exits = checks.unchecked.map(({ fault }) => getExitCode(fault));
+  const exit = pickWorstExitCode([checks.status === 'CHECK_FAILED' ? 1 : 0, ...exits]);
+  const text = formatChecks(checks, cli.clock.now());
+  return { exit, code: checks.status, data: json.toMemberChecksJson(checks), schema: json.MemberChecksJson, text };
+}
+
+async function runSet(cli: CliContext, flags: SetFlags, [member = '']: Args): Promise<CommandResult> {
+  const { target, chainFiles, chains = flags.allChains === true ? null : undefined } = flags;
+  if (target === undefined && chains === undefined && chainFiles === undefined) {
+    const remedy = 'Give --target, --no-target, --chains, --all-chains, --chain-files or --no-chain-files.';
+    throw new UsageError('no setting is given', remedy);
+  }
+  const ctx = await loadContext(cli);
+  return toCommandResult(cli, await changeMemberSettings(ctx, { member, target, chains, chainFiles }));
+}
+
+async function runSuspend(cli: CliContext, { reason }: { reason?: string }, [member = '']: Args) {
+  assertValidReason(reason);
+  return toCommandResult(cli, await suspendMember(await loadContext(cli), { member, reason }));
+}
+
+export const membersResume = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await resumeMember(await loadContext(cli), { member }));
+
+const runRemove = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
+  toCommandResult(cli, await removeMember(await loadContext(cli), { member }));
+
+async function runReceipts(cli: CliContext, { out }: { out?: string }, [member = '']: Args): Promise<CommandResult> {
+  if (out === '') throw new UsageError('--out is empty', 'Name the folder for the receipts.');
+  const result = await exportReceipts(await loadContext(cli), { member, folder: out });
+  const code = result.receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS';
+  const text = formatReceipts(result);
+  return { exit: 0, code, data: json.toMemberReceiptsJson(result), schema: json.MemberReceiptsJson, text };
+}
+
+const toCommandResult = ({ clock }: CliContext, result: MemberResult): CommandResult => ({
+  exit: result.isRefused === true ? 5 : result.status === 'CHECK_FAILED' ? 1 : 0,
+  code: result.status,
+  data: json.toMemberResultJson(result),
+  schema: json.MemberResultJson,
+  text: formatMemberResult(result, clock.now()),
+});

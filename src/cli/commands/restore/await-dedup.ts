@@ -1,13 +1,31 @@
-import { type Command } from 'commander';
-import { type AwaitDedupFlags, restoreAwaitDedup } from '../../../features/restore/await-dedup.ts';
+import type { Command } from 'commander';
+import {
+  awaitDeduplication,
+  DeduplicationJson,
+  type DeduplicationRequest,
+  toDeduplicationJson,
+} from '../../../features/restore/await-dedup.ts';
 import { TOLERANCE_OPTION } from '../../../features/restore/plan/tolerance.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatDeduplication, formatWaits } from '../../render/restore/await-dedup.ts';
 
 export function defineAwaitDedup(command: Command, act: HandlerFactory): void {
   command
     .command('await-dedup')
-    .description('wait until a restored Canton participant knows again which commands it has had')
+    .description('wait until a restored Canton participant rejects duplicates of earlier commands again')
     .option('--stopped <time>', 'when the old participant was stopped, such as 2026-11-21T08:00; default: now')
     .option(...TOLERANCE_OPTION)
-    .action(act<AwaitDedupFlags>(restoreAwaitDedup));
+    .action(act(runAwaitDedup));
+}
+
+async function runAwaitDedup(cli: CliContext, flags: Omit<DeduplicationRequest, 'onPending'>): Promise<CommandResult> {
+  const result = await awaitDeduplication(await loadContext(cli), {
+    ...flags,
+    onPending: (waits) => {
+      for (const line of formatWaits(waits)) cli.note(line);
+    },
+  });
+  const text = formatDeduplication(result);
+  return { exit: 0, code: 'DEDUPLICATES', data: toDeduplicationJson(result), schema: DeduplicationJson, text };
 }

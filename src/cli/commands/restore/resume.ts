@@ -1,11 +1,25 @@
-import { type Command } from 'commander';
-import { type ResumeFlags, restoreResume } from '../../../features/restore/resume.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { Command } from 'commander';
+import {
+  type ResumeBackupsRequest,
+  ResumedBackupsJson,
+  resumeBackups,
+  toResumedBackupsJson,
+} from '../../../features/restore/resume.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatResumedBackups } from '../../render/restore/resume.ts';
 
 export function defineResume(command: Command, act: HandlerFactory): void {
   command
     .command('resume')
-    .description('let the backups of a node go on after a restore of several nodes was given up; changes no database')
-    .option('--reuse-address', 'your word that a replaced address in the config leads to the node’s database again')
-    .action(act<ResumeFlags>(restoreResume));
+    .description('resume a node’s backups after an abandoned restore of several nodes; changes no database')
+    .option('--reuse-address', 'confirm that a replaced address in the config leads to the node’s database again')
+    .action(act(runResume));
+}
+
+async function runResume(cli: CliContext, request: ResumeBackupsRequest): Promise<CommandResult> {
+  const result = await resumeBackups(await loadContext(cli), request);
+  const exit = result.status === 'RESUMED' ? 0 : 5;
+  const text = formatResumedBackups(result);
+  return { exit, code: result.status, data: toResumedBackupsJson(result), schema: ResumedBackupsJson, text };
 }

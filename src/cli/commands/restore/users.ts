@@ -1,12 +1,29 @@
-import { type Command } from 'commander';
-import { restoreUsers, type UsersFlags } from '../../../features/restore/users.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { Command } from 'commander';
+import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
+import {
+  RestoredUsersJson,
+  type RestoreUsersRequest,
+  restoreUsers,
+  toRestoredUsersJson,
+} from '../../../features/restore/users.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatRestoredUsers } from '../../render/restore/users.ts';
 
 export function defineUsers(command: Command, act: HandlerFactory): void {
   command
     .command('users')
     .description('create the users, rights and parties that a restored Canton participant lacks; changes no others')
     .option('--dry-run', 'compare, and change nothing')
-    .option('--caught-up', 'before Canton 3.6: your word that it has caught up, so that parties are created too')
-    .action(act<UsersFlags>(restoreUsers));
+    .option('--caught-up', 'before Canton 3.6: confirm that it has caught up, so that parties are created too')
+    .action(act(runUsers));
+}
+
+async function runUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
+  refuseMixed(flags.node, flags.set);
+  const result = await restoreUsers(await loadContext(cli, flags), flags);
+  const exit = result.status === 'USERS_MISSING' ? 4 : 0;
+  const text = formatRestoredUsers(result, cli.clock.now());
+  return { exit, code: result.status, data: toRestoredUsersJson(result), schema: RestoredUsersJson, text };
 }

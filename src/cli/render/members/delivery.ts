@@ -1,34 +1,36 @@
+import { formatCount } from '../../../core/format-count.ts';
+import type { DeliverResult } from '../../../features/members/deliver.ts';
 import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
-import type { UnreadableMember } from '../../../vault/members/members.ts';
-import { unreadableNouns, unreadableText } from './members.ts';
+import { unreadableText } from './members.ts';
 
-const MEANING: Readonly<Record<DeliveryEnd['outcome'], string>> = {
+const OUTCOME_LABELS: Readonly<Record<DeliveryEnd['outcome'], string>> = {
   whole: 'has all of its files',
   more: 'does not have all files yet: run again',
-  failed: 'failed; there is an automatic retry',
+  failed: 'failed; it will be retried automatically',
   later: 'failed before; the next retry comes later',
-  suspended: 'is suspended: a person must look at it',
+  suspended: 'is suspended: an operator must investigate',
   off: 'is not a backup target',
 };
 
-export const deliveryNouns = (
-  ends: readonly DeliveryEnd[],
-  unreadable: readonly UnreadableMember[],
-): Record<string, unknown> => ({ members: [...ends, ...unreadable.map(unreadableNouns)] });
-
-export function deliveryText(ends: readonly DeliveryEnd[], unreadable: readonly UnreadableMember[]): string[] {
+export function formatDelivery(result: DeliverResult): string[] {
+  const started = result.execution === undefined ? [] : [`Started ${result.execution}`];
+  if (result.status === 'STARTED')
+    return [...started, 'The deliveries have started: `ledgerhold members list` shows their progress.'];
+  const { ends, unreadable, damages } = result;
   return [
     ...formatTable(
       ends.map(({ member, outcome, objects, totals }) => [
         member,
-        MEANING[outcome],
-        `${objects} objects now, ${totals.files} files and ${formatBytes(totals.bytes)} in all`,
+        OUTCOME_LABELS[outcome],
+        `${formatCount(objects, 'object')} now, ${formatCount(totals.files, 'file')} and ${formatBytes(totals.bytes)} in all`,
       ]),
     ),
     ...ends.flatMap(({ member, fault }) =>
       fault === undefined ? [] : [`${member}: ${fault.name}: ${fault.message}`, `  ${fault.remedy}`],
     ),
     ...unreadable.flatMap(unreadableText),
+    ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${remedy}`]),
+    ...started,
   ];
 }

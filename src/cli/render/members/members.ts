@@ -1,71 +1,75 @@
-import { getErrorMessage } from '../../../core/errors.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
+import type { MemberChecks } from '../../../features/members/check.ts';
+import type { MemberList } from '../../../features/members/list.ts';
+import type { MemberResult } from '../../../features/members/member-result.ts';
+import type { MemberReceipts } from '../../../features/members/receipts.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import type { SignedDocument } from '../../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 
-const placeOf = ({ destination }: Member): string => {
+const formatDestination = ({ destination }: Member): string => {
   if (destination === null) return 'no destination yet';
   return destination.kind === 'folder'
     ? destination.path
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;
 };
 
-/** `signature`: DER in base64, over the canonical form of `document`, whose SHA-256 is `sha256`. */
-export const signedNouns = ({ key, sha256, value, signature }: SignedDocument<unknown>): object => ({
-  key,
-  sha256,
-  document: value,
-  signature: Buffer.from(signature).toString('base64'),
-});
+// LEGACY: until `status` imports these from the feature.
+export {
+  toMemberStatusJson as memberStatusNouns,
+  toUnreadableMemberJson as unreadableNouns,
+} from '../../../features/members/json.ts';
 
-/** A member for programs. */
-export const memberNouns = (member: Member): object => {
-  const { member: id, n, at, by, state, destination, environmentBackupTarget, chains, check, fault, retry } = member;
-  const standing = { member: id, version: n, at, by, state, destination, environmentBackupTarget, chains };
-  return { ...standing, chainFiles: wantsChainFiles(member), check, fault, retry };
-};
+export const formatMemberList = (list: MemberList, now: Date): string[] => [
+  ...list.members.flatMap(({ status, isDisabled }) => [...formatMemberStatus(status, now, isDisabled), '']),
+  ...list.unreadable.flatMap((each) => [...unreadableText(each), '']),
+  ...list.warnings,
+  ...list.unregistered.map((id) => `${id}  in the configuration, but not registered: \`ledgerhold members add ${id}\``),
+  `${formatCount(list.members.length, 'member')} in ${list.vault}`,
+];
 
-export const memberStatusNouns = ({ member, ...status }: MemberStatus): object => ({
-  ...memberNouns(member),
-  ...status,
-});
-
-/** The line for a chain that cannot be read. */
-export const lostChainText = (node: string, error: unknown): string =>
-  `the progress of members with ${node} is unknown: ${getErrorMessage(error)}`;
-
-export const unreadableNouns = ({ id, fault }: UnreadableMember): object => ({
-  member: id,
-  state: 'unreadable',
-  fault: { name: fault.name, message: fault.message, remedy: fault.remedy },
-});
-
-/** `isOff`: the config has disabled the member. */
-export function memberText(member: Member, now: Date, isOff = false): string[] {
-  const { check, chains } = member;
-  const checked =
-    check === null ? 'never' : `${formatAge(check.at, now)}${check.faults.length === 0 ? ', as it must be' : ''}`;
-  const rows = [
-    ['destination', placeOf(member)],
-    ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
-    ['checked', checked],
-    ...faultRows(member),
-  ];
-  return [headOf(member, isOff), ...indented(rows)];
+export function formatMemberResult({ member, isDisabled, execution, remedy }: MemberResult, now: Date): string[] {
+  if (execution === undefined) return formatMember(member, now, isDisabled);
+  const started = `Its check was started (${execution}): \`ledgerhold members list\` shows the result.`;
+  return [...formatMember(member, now), started, ...(remedy === undefined ? [] : [remedy])];
 }
 
-function headOf(member: Member, isOff: boolean): string {
-  const why = isOff ? 'disabled in the configuration' : 'environmentBackupTarget is false';
-  const target = member.environmentBackupTarget && !isOff ? '' : `, gets nothing now (${why})`;
+export const formatChecks = ({ checked, unchecked, started }: MemberChecks, now: Date): string[] => [
+  ...checked.flatMap((member) => formatMember(member, now)),
+  ...unchecked.flatMap(({ id, fault }) => [`${id}: ${fault.message}`, `  ${fault.remedy}`]),
+  ...started.map((id) => `${id}: its check was started; \`ledgerhold members list\` shows the result`),
+];
+
+export function formatReceipts({ member, receipts, objects, proofs, folder }: MemberReceipts): string[] {
+  const delivered = `${formatCount(receipts.length, 'receipt')} of ${member}, of ${formatCount(objects, 'object')}`;
+  const summary = `${delivered}, and ${formatCount(proofs.length, 'read-back proof')}`;
+  if (folder !== undefined) return [`${summary}, in ${folder}`];
+  return receipts.length === 0 ? [summary] : [summary, '`--out FOLDER` writes them, `--json` prints them'];
+}
+
+function formatMember(member: Member, now: Date, isDisabled = false): string[] {
+  const { check, chains } = member;
+  const checked = check === null ? 'never' : `${formatAge(check.at, now)}${check.faults.length === 0 ? ': OK' : ''}`;
+  const rows = [
+    ['destination', formatDestination(member)],
+    ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
+    ['checked', checked],
+    ...buildFaultRows(member),
+  ];
+  return [formatHeading(member, isDisabled), ...formatRows(rows)];
+}
+
+function formatHeading(member: Member, isDisabled: boolean): string {
+  const why = isDisabled ? 'disabled in the configuration' : 'environmentBackupTarget is false';
+  const target = member.environmentBackupTarget && !isDisabled ? '' : `, gets nothing now (${why})`;
   return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
-const indented = (rows: readonly string[][]): string[] => formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
+const formatRows = (rows: readonly string[][]): string[] => formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
-function faultRows({ member, state, check, fault, retry }: Member): string[][] {
+function buildFaultRows({ member, state, check, fault, retry }: Member): string[][] {
   const faults = check?.faults.filter(({ name }) => name !== fault?.name) ?? [];
   return [
     ...[...(fault === null ? [] : [fault]), ...faults].flatMap(({ name, message, remedy }) => [
@@ -76,46 +80,50 @@ function faultRows({ member, state, check, fault, retry }: Member): string[][] {
     ...(state !== 'suspended' || fault?.name === SUSPENDED_BY_HAND
       ? []
       : [['', `After a check without errors: \`ledgerhold members resume ${member}\``]]),
-    ...(retry === null ? [] : [['tried again', `at ${retry.at}, after ${retry.failures} failures in a row`]]),
+    ...(retry === null
+      ? []
+      : [['next retry', `at ${retry.at}, after ${formatCount(retry.failures, 'failure')} in a row`]]),
   ];
 }
 
 /** A member for `status`, without its destination. */
-export const memberBrief = (status: MemberStatus, now: Date, isOff: boolean): string[] => [
-  headOf(status.member, isOff),
-  ...indented([...faultRows(status.member), deliveredRow(status, now), ...lagRows(status, now)]),
+export const memberBrief = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
+  formatHeading(status.member, isDisabled),
+  ...formatRows([...buildFaultRows(status.member), buildDeliveredRow(status, now), ...buildLagRows(status, now)]),
 ];
 
-export function memberStatusText(status: MemberStatus, now: Date, isOff: boolean): string[] {
+function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean): string[] {
   const { member, totals } = status;
   const rows = [
-    deliveredRow(status, now),
-    ...(totals.unproven === 0 ? [] : [['unproven', `${totals.unproven} objects were there before, and were not read`]]),
-    ...readBackRows(status, now),
-    ...lagRows(status, now),
+    buildDeliveredRow(status, now),
+    ...(totals.unproven === 0
+      ? []
+      : [['unproven', `${formatCount(totals.unproven, 'object')} already existed, not read`]]),
+    ...buildReadBackRows(status, now),
+    ...buildLagRows(status, now),
   ];
-  return [...memberText(member, now, isOff), ...indented(rows)];
+  return [...formatMember(member, now, isDisabled), ...formatRows(rows)];
 }
 
-function deliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): string[] {
-  const delivered = `${totals.files} files, ${totals.objects} objects, ${formatBytes(totals.bytes)}`;
+function buildDeliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): string[] {
+  const delivered = `${formatCount(totals.files, 'file')}, ${formatCount(totals.objects, 'object')}, ${formatBytes(totals.bytes)}`;
   return ['delivered', lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatAge(lastReceiptAt, now)}`];
 }
 
-function lagRows({ chains, progress, estimateSeconds }: MemberStatus, now: Date): string[][] {
+function buildLagRows({ chains, progress, estimateSeconds }: MemberStatus, now: Date): string[][] {
   const behind = chains.filter(({ manifests }) => manifests > 0);
   if (behind.length === 0) return [];
   const left = estimateSeconds === null ? '' : `, about ${formatSeconds(estimateSeconds)} left`;
   return [
     ...behind.map(({ node, blocks, behindSince }) => [
       `lag ${node}`,
-      `${blocks} blocks${behindSince === null ? '' : `, since ${formatAge(behindSince, now)}`}`,
+      `${formatCount(blocks, 'block')}${behindSince === null ? '' : `, since ${formatAge(behindSince, now)}`}`,
     ]),
     ...(progress === null ? [] : [['progress', `${Math.floor(progress * 100)} %${left}`]]),
   ];
 }
 
-function readBackRows({ readBack }: MemberStatus, now: Date): string[][] {
+function buildReadBackRows({ readBack }: MemberStatus, now: Date): string[][] {
   if (readBack === null) return [];
   const { day, whole, at, fault, unread } = readBack;
   const date = new Date(day * 86_400_000).toISOString().slice(0, 10);

@@ -1,16 +1,16 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 
-export const approvedText = (plan: RestorePlan, { by, until }: RestoreEntry): string[] => [
+export const formatApproval = (plan: RestorePlan, { by, until }: RestoreEntry): string[] => [
   `This restore of ${plan.node} is approved until ${until}, by ${by}`,
   `  from ${plan.set}, sealed ${plan.sealedAt}`,
   ...plan.components.flatMap(({ component, target }) =>
-    target.kind === 'file' ? [] : [`  ${component}: ${replacedText(target)}`],
+    target.kind === 'file' ? [] : [`  ${component}: ${describeTarget(target)}`],
   ),
   'Another user can now run `ledgerhold restore apply` with the same file. If it changes, it needs a new approval.',
 ];
 
-function replacedText(target: Exclude<RestorePlan['components'][number]['target'], { kind: 'file' }>): string {
+function describeTarget(target: Exclude<RestorePlan['components'][number]['target'], { kind: 'file' }>): string {
   switch (target.kind) {
     case 'database':
       return `replaces database ${target.database} on ${target.server}`;

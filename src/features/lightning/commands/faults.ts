@@ -13,8 +13,14 @@ export interface ReplicaFault {
   readonly remedy: string;
 }
 
-/** What a replica reports that a person must mend. */
-export function faultIn({ node, version, newerVersion, failure, vault }: ReplicaStatus): ReplicaFault | undefined {
+/** Finds a fault in a replica's status that an operator must fix. */
+export function findStatusFault({
+  node,
+  version,
+  newerVersion,
+  failure,
+  vault,
+}: ReplicaStatus): ReplicaFault | undefined {
   if (failure !== undefined) {
     return {
       code: 'NOT_RESTORABLE',
@@ -35,52 +41,54 @@ export function faultIn({ node, version, newerVersion, failure, vault }: Replica
 }
 
 /**
- * What is wrong with the replica of the node whose plugin has its settings in this folder. Undefined if all is well, or the
- * node has no replica.
+ * Checks the replica of the node whose plugin settings are in this folder. Undefined if there is no fault, or the node
+ * has no replica.
  */
 export async function replicaFault(folder: string): Promise<ReplicaFault | undefined> {
   try {
     const settings = await findSettings(folder);
     if (settings?.replica === undefined) return undefined;
     const { replica, node, key, spool } = settings;
-    const kept = getSpoolFolder(folder, node);
-    const size = readSpoolSize(kept);
-    if (size === 0) return await faultOf(folder, { ...replica, node, key }, spool?.afterSeconds);
-    const most = spool === undefined ? '' : `, and waits at ${formatBytes(spool.megabytes * 1e6)}`;
-    const what = `only ${kept} has the newest changes of ${node} (${formatBytes(size)}): it goes on without its replica${most}`;
-    return { code: AWAY, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
+    const spoolFolder = getSpoolFolder(folder, node);
+    const size = readSpoolSize(spoolFolder);
+    if (size === 0) return await queryReplicaFault(folder, { ...replica, node, key }, spool?.afterSeconds);
+    const limit = spool === undefined ? '' : `, and waits at ${formatBytes(spool.megabytes * 1e6)}`;
+    const what = `only ${spoolFolder} has the newest changes of ${node} (${formatBytes(size)}): it goes on without its replica${limit}`;
+    return { code: UNREACHABLE_CODE, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return { code: error.name, what: error.message, remedy: error.remedy };
   }
 }
 
-const AWAY = 'TARGET_AWAY';
+const UNREACHABLE_CODE = 'TARGET_AWAY';
 
-const unconnected = (node: string): ReplicaFault => ({
+const createDisconnectedFault = (node: string): ReplicaFault => ({
   code: 'NODE_AWAY',
   what: `lightningd runs, and ${node} is not connected to its replica: it may run without the plugin`,
   remedy: 'Stop the node. Run `ledgerhold lightning check` with the arguments of lightningd, and do what it says.',
 });
 
-/** `patience`: seconds after which the node goes on alone. Undefined: it waits. */
-async function faultOf(
+/** `spoolAfterSeconds`: when the node continues without the replica. Undefined: it waits indefinitely. */
+async function queryReplicaFault(
   folder: string,
   options: ReplicaOptions,
-  patience: number | undefined,
+  spoolAfterSeconds: number | undefined,
 ): Promise<ReplicaFault | undefined> {
   try {
     const replica = await connectReplica(options);
     try {
       const status = await replica.status();
-      // A node that is stopped changes nothing.
-      return !status.connected && (await isNodeRunning(folder)) ? unconnected(status.node) : faultIn(status);
+      // A disconnected node is fine while it is stopped.
+      return !status.connected && (await isNodeRunning(folder))
+        ? createDisconnectedFault(status.node)
+        : findStatusFault(status);
     } finally {
       await replica.close();
     }
   } catch (error) {
     if (!(error instanceof TargetAway)) throw error;
-    const then = patience === undefined ? 'waits for it' : `goes on alone after ${patience} s`;
-    return { code: AWAY, what: `${error.message}. ${options.node} ${then}`, remedy: error.remedy };
+    const then = spoolAfterSeconds === undefined ? 'waits for it' : `goes on alone after ${spoolAfterSeconds} s`;
+    return { code: UNREACHABLE_CODE, what: `${error.message}. ${options.node} ${then}`, remedy: error.remedy };
   }
 }

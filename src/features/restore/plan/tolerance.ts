@@ -6,7 +6,7 @@ export const TOLERANCE_OPTION = [
   'the synchronizer’s ledger-time tolerance; default: 60 seconds',
 ] as const;
 
-/** The seconds of `--tolerance`; undefined without it. */
+/** Parses a duration such as `90 seconds` into seconds. */
 export function toleranceOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const seconds = Seconds.safeParse(text);
@@ -14,6 +14,6 @@ export function toleranceOf(text: string | undefined): number | undefined {
   throw new UsageError(`--tolerance ${text} is not a duration`, 'Write a whole number and a unit, such as 90 seconds.');
 }
 
-/** How long a wait lasts after the stop. One that ends with the stop itself has no tolerance. */
+/** How long a wait lasts after the old node's stop. The tolerance does not apply to a wait of 0 seconds. */
 export const secondsOf = ({ seconds }: { readonly seconds: number }, tolerance: number | undefined): number =>
   seconds === 0 ? 0 : (tolerance ?? seconds);

@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { statusOf } from '../../../../src/cli/commands/lightning/status.ts';
+import { toStatusResult } from '../../../../src/cli/commands/lightning/status.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
 import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
+import type { ReplicaStatus } from '../../../../src/features/lightning/ports.ts';
 import { type ReplicaServer, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
+import { evaluateReplicaStatus } from '../../../../src/features/lightning/use-cases/status.ts';
 import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 import { runCli } from '../../../support/cli/cli.ts';
@@ -96,6 +98,8 @@ async function ship(vault: string, version: number) {
     shipped = said['version'];
   }
 }
+
+const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica));
 
 describe('lightning restore', () => {
   test('brings the newest database to a new machine, and the old node can write no more', async () => {

@@ -17,8 +17,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
-import { checkVerb } from '../../../../src/cli/commands/lightning/check.ts';
-import { setupVerb } from '../../../../src/cli/commands/lightning/setup.ts';
+import { defineCheck } from '../../../../src/cli/commands/lightning/check.ts';
+import { defineSetup } from '../../../../src/cli/commands/lightning/setup.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
@@ -65,10 +65,10 @@ describe('lightning setup and check', () => {
 
   /** Follows what `setup` says. */
   const setUp = async (): Promise<void> => {
-    await run(setupVerb, '--node', 'alice');
+    await run(defineSetup, '--node', 'alice');
     const { key: nodeKey } = await readSettings(folder);
     replica = await startReplica({ folder: join(home, 'replica'), key, nodeKey });
-    await run(setupVerb, '--replica', `127.0.0.1:${replica.port}=${computePin(key)}`);
+    await run(defineSetup, '--replica', `127.0.0.1:${replica.port}=${computePin(key)}`);
     writePlugin(answering(['shutdown']));
   };
   const writePlugin = (script: string): void => {
@@ -90,12 +90,12 @@ describe('lightning setup and check', () => {
   };
 
   test('setup keeps its key, and only the owner can read it', async () => {
-    const first = await run(setupVerb, '--node', 'alice');
+    const first = await run(defineSetup, '--node', 'alice');
     expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
     expect(first.text.join('\n')).toMatch(/important-plugin=\/.*\/ledgerhold-lightning-plugin\.js/);
     expect(first.text.join('\n')).toContain(`Environment="PATH=${dirname(process.execPath)}:`);
     const pin = 'ab'.repeat(32);
-    const second = await run(setupVerb, '--replica', `[::1]:9000=${pin}`);
+    const second = await run(defineSetup, '--replica', `[::1]:9000=${pin}`);
     expect(second.data).toMatchObject({
       node: 'alice',
       pin: first.data['pin'],
@@ -103,36 +103,40 @@ describe('lightning setup and check', () => {
     });
     expect(statSync(join(folder, SETTINGS_FILE)).mode & 0o777).toBe(0o600);
     expect(second.text.join('\n')).not.toContain('an old state');
-    const moved = await run(setupVerb, '--replica', `replica:9000=${pin}`);
+    const moved = await run(defineSetup, '--replica', `replica:9000=${pin}`);
     expect(moved.text.join('\n')).not.toContain('an old state');
-    const another = await run(setupVerb, '--replica', `replica:9000=${'cd'.repeat(32)}`);
+    const another = await run(defineSetup, '--replica', `replica:9000=${'cd'.repeat(32)}`);
     expect(another.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.*\n.*an old state/);
-    const renamed = await run(setupVerb, '--node', 'bob');
+    const renamed = await run(defineSetup, '--node', 'bob');
     expect(renamed.text.slice(1, 3).join('\n')).toMatch(/was at replica:9000.* keeps of alice.*\n.*an old state/);
-    await expect(run(setupVerb, '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
+    await expect(run(defineSetup, '--replica', 'somewhere')).rejects.toThrow('HOST:PORT=PIN');
   });
 
   test('setup leaves settings that it cannot read as they are', async () => {
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, SETTINGS_FILE), '{"node":');
     const remedy = expect.stringContaining('Correct the file');
-    await expect(run(setupVerb)).rejects.toMatchObject({ name: 'SettingsUnusable', remedy });
+    await expect(run(defineSetup)).rejects.toMatchObject({ name: 'SettingsUnusable', remedy });
     expect(readFileSync(join(folder, SETTINGS_FILE), 'utf8')).toBe('{"node":');
   });
 
   test('check lets a new node start, and one that was killed in its newest change', async () => {
     await setUp();
-    expect(await run(checkVerb)).toMatchObject({ exit: 0, code: 'GUARDED', nouns: { folder, problems: [], open: [] } });
+    expect(await run(defineCheck)).toMatchObject({
+      exit: 0,
+      code: 'GUARDED',
+      data: { folder, problems: [], open: [] },
+    });
     await store(3);
     database(2);
-    expect(await run(checkVerb)).toMatchObject({ exit: 0, nouns: { open: [] } });
+    expect(await run(defineCheck)).toMatchObject({ exit: 0, data: { open: [] } });
   });
 
   test('check compares every row, and names the first that differs', async () => {
     await setUp();
     const { replica: address, ...own } = await readSettings(folder);
     if (address === undefined) throw new Error('no replica');
-    expect(await run(checkVerb, '--rows')).toMatchObject({ exit: 0 });
+    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0 });
     const node = await connectReplica({ ...address, ...own });
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
     for (const write of toyWrites(4)) {
@@ -141,18 +145,18 @@ describe('lightning setup and check', () => {
     }
     await node.append(addsChannel(5, 'not committed'));
     const open = [expect.stringMatching(/was killed before it had version 5.*lightning snapshot/)];
-    expect(await run(checkVerb, '--rows')).toMatchObject({ exit: 0, nouns: { open } });
+    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0, data: { open } });
     for (const statement of addsChannel(5, 'not committed').statements) file.exec(statement);
     await node.close();
-    expect(await run(checkVerb, '--rows')).toMatchObject({ exit: 0, nouns: { problems: [], open: [] } });
+    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 0, data: { problems: [], open: [] } });
     file.exec("UPDATE channels SET state = 'old' WHERE id >= 2");
     file.close();
-    expect(await run(checkVerb)).toMatchObject({ exit: 0 });
+    expect(await run(defineCheck)).toMatchObject({ exit: 0 });
     const problems = [expect.stringContaining("differs from the replica's in channels, where id = 2")];
-    expect(await run(checkVerb, '--rows')).toMatchObject({ exit: 1, nouns: { problems } });
+    expect(await run(defineCheck, '--rows')).toMatchObject({ exit: 1, data: { problems } });
     expect(readdirSync(folder).filter((name) => name.startsWith('ledgerhold-check-'))).toEqual([]);
     const lightningd = createServer().listen(join(folder, 'lightning-rpc'));
-    await expect(run(checkVerb, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
+    await expect(run(defineCheck, '--rows')).rejects.toMatchObject({ name: 'NodeRuns' });
     lightningd.close();
   });
 
@@ -167,9 +171,9 @@ describe('lightning setup and check', () => {
     writer.exec('PRAGMA synchronous = OFF; BEGIN; UPDATE vars SET intval = 1');
     copyFileSync(`${killed}-journal`, `${file}-journal`);
     writer.close();
-    expect(await run(checkVerb)).toMatchObject({
+    expect(await run(defineCheck)).toMatchObject({
       exit: 0,
-      nouns: { open: [expect.stringMatching(/was not closed.*`ledgerhold lightning snapshot`/)] },
+      data: { open: [expect.stringMatching(/was not closed.*`ledgerhold lightning snapshot`/)] },
     });
   });
 
@@ -177,18 +181,18 @@ describe('lightning setup and check', () => {
     await setUp();
     await replica?.close();
     replica = undefined;
-    expect(await run(checkVerb)).toMatchObject({
+    expect(await run(defineCheck)).toMatchObject({
       exit: 0,
-      nouns: { open: [expect.stringContaining('cannot be reached')] },
+      data: { open: [expect.stringContaining('cannot be reached')] },
     });
   });
 
   test('check refuses a wrong pin, because waiting does not change it', async () => {
     await setUp();
-    await run(setupVerb, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
-    expect(await run(checkVerb)).toMatchObject({
+    await run(defineSetup, '--replica', `127.0.0.1:${replica?.port}=${'ab'.repeat(32)}`);
+    expect(await run(defineCheck)).toMatchObject({
       exit: 1,
-      nouns: { problems: [expect.stringContaining('has another key')] },
+      data: { problems: [expect.stringContaining('has another key')] },
     });
   });
 
@@ -199,7 +203,7 @@ describe('lightning setup and check', () => {
     await setUp();
     await store(3);
     database(version);
-    expect(await run(checkVerb)).toMatchObject({ exit: 1, nouns: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
   });
 
   test('check refuses a node that was restored elsewhere, and names one that is ahead of the restored one', async () => {
@@ -210,9 +214,9 @@ describe('lightning setup and check', () => {
     const restore = await connectReplica({ ...address, ...own, lease: 0 });
     await restore.takeOver();
     await restore.close();
-    expect((await run(checkVerb)).data['problems']).toEqual(['this node was restored on another machine']);
+    expect((await run(defineCheck)).data['problems']).toEqual(['this node was restored on another machine']);
     database(4);
-    expect((await run(checkVerb)).data['problems']).toEqual([
+    expect((await run(defineCheck)).data['problems']).toEqual([
       expect.stringMatching(/with version 3, and this database has version 4. Keep it/),
     ]);
   });
@@ -224,7 +228,7 @@ describe('lightning setup and check', () => {
   ])('check refuses a config with %j', async (config, problem) => {
     await setUp();
     writeFileSync(join(folder, 'config'), config);
-    expect(await run(checkVerb)).toMatchObject({ exit: 1, nouns: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
   });
 
   test.each([
@@ -234,14 +238,14 @@ describe('lightning setup and check', () => {
   ])('check refuses a plugin that %s', async (_what, script, problem) => {
     await setUp();
     writePlugin(script);
-    expect(await run(checkVerb)).toMatchObject({ exit: 1, nouns: { problems: [expect.stringMatching(problem)] } });
+    expect(await run(defineCheck)).toMatchObject({ exit: 1, data: { problems: [expect.stringMatching(problem)] } });
   });
 
   test('check refuses a Node.js that is too old for the plugin', async () => {
     await setUp();
     const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
-    expect((await run(checkVerb)).data['problems']).toEqual([
+    expect((await run(defineCheck)).data['problems']).toEqual([
       expect.stringMatching(/needs Node.js >=22.15, and .* is 22.9.0/),
     ]);
   });
@@ -257,7 +261,7 @@ describe('lightning setup and check', () => {
     const check = async (bytes?: Buffer, ...args: string[]) => {
       rmSync(join(folder, 'hsm_secret'), { force: true });
       if (bytes !== undefined) writeFileSync(join(folder, 'hsm_secret'), bytes);
-      const { problems, open } = (await run(checkVerb, '--', ...args)).data;
+      const { problems, open } = (await run(defineCheck, '--', ...args)).data;
       return { problems, open };
     };
     const refused = (problem: RegExp) => ({ problems: [expect.stringMatching(problem)], open: [] });
@@ -275,7 +279,7 @@ describe('lightning setup and check', () => {
   test('check refuses a plugin that is disabled, and PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
-    const { data: nouns } = await run(checkVerb);
+    const { data: nouns } = await run(defineCheck);
     expect(nouns['problems']).toEqual([
       `${folder}/config:2 disables the plugin`,
       expect.stringContaining('PostgreSQL'),
@@ -287,7 +291,7 @@ describe('lightning setup and check', () => {
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
       writeFileSync(join(folder, 'config'), text);
-      return (await run(checkVerb, '--', ...args)).data['problems'];
+      return (await run(defineCheck, '--', ...args)).data['problems'];
     };
     expect(await check(`clear-plugins\n${config}`)).toEqual([]);
     expect(await check(`${config}clear-plugins\n`)).toEqual([
@@ -297,7 +301,7 @@ describe('lightning setup and check', () => {
   });
 
   test('check refuses a start before setup', async () => {
-    expect((await run(checkVerb, '--', '--network=regtest')).data['problems']).toContainEqual(
+    expect((await run(defineCheck, '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );
   });

@@ -14,8 +14,8 @@ export interface ParticipantState {
   readonly at: string;
 }
 
-/** Those whose id is known. */
-export async function participantsIn(vault: Vault, node: string, seq: number): Promise<ParticipantState[]> {
+/** Reads the participant databases of a set. Skips those whose participant id is unknown. */
+export async function readParticipantStates(vault: Vault, node: string, seq: number): Promise<ParticipantState[]> {
   const manifest = await readManifest(vault, node, seq);
   const participants = manifest?.value.components.filter(({ role }) => role === 'participant') ?? [];
   const states = participants.map(async ({ component, start: { key }, end }) => {
@@ -27,8 +27,11 @@ export async function participantsIn(vault: Vault, node: string, seq: number): P
   return (await Promise.all(states)).flat();
 }
 
-/** Whose users a set has. */
-export async function ownerOf(vault: Vault, { components: [captured] }: Manifest): Promise<string | undefined> {
+/** Reads the id of the participant whose users a set contains. */
+export async function readCapturedParticipantId(
+  vault: Vault,
+  { components: [captured] }: Manifest,
+): Promise<string | undefined> {
   if (captured === undefined) return undefined;
   const { end } = await readReceipts(vault, { start: captured.start.key, end: captured.end.key });
   const reading = end?.value.reading;
@@ -36,10 +39,10 @@ export async function ownerOf(vault: Vault, { components: [captured] }: Manifest
 }
 
 /**
- * When a participant was first restored after `at`. The captures since then show the restored participant, and lack what the
- * restore has lost. Undefined if it was not, or if the newest restore was undone.
+ * Finds when a participant was first restored after `at`. Later captures show the restored participant, so they are
+ * missing what the restore lost. Undefined if it was not restored, or if the newest restore was undone.
  */
-export async function restoredSince(
+export async function findFirstRestoreTime(
   vault: Vault,
   node: string,
   { component, at }: Pick<ParticipantState, 'component' | 'at'>,
@@ -47,27 +50,27 @@ export async function restoredSince(
   let first: string | undefined;
   for await (const { value } of readRestoresNewestFirst(vault, node)) {
     if (value.act === 'undone' || value.at <= at) break;
-    const isMeant = value.databases?.some((each) => each.component === component) === true;
-    if (value.act === 'restored' && isMeant) first = value.at;
+    const hasComponent = value.databases?.some((each) => each.component === component) === true;
+    if (value.act === 'restored' && hasComponent) first = value.at;
   }
   return first;
 }
 
-/** The last capture of users before a time whose bytes retention has kept. Skips manifests that cannot be read. */
-export async function lastCapture(vault: Vault, node: string, time: string): Promise<Manifest | undefined> {
+/** Finds the last capture of users up to `time` that has not expired. Skips manifests that cannot be read. */
+export async function findLastCapture(vault: Vault, node: string, time: string): Promise<Manifest | undefined> {
   const seqs = await listManifestSeqs(vault, node);
-  const manifestOf = async (seq: number): Promise<Manifest | undefined> =>
+  const readManifestIfValid = async (seq: number): Promise<Manifest | undefined> =>
     (await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
-  // There can be thousands.
+  // Binary search, because there can be thousands of captures.
   let low = 0;
   let high = seqs.length;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    if (((await manifestOf(seqs[middle] ?? 0))?.sealedAt ?? '') <= time) low = middle + 1;
+    if (((await readManifestIfValid(seqs[middle] ?? 0))?.sealedAt ?? '') <= time) low = middle + 1;
     else high = middle;
   }
   for (const seq of seqs.slice(0, low).toReversed()) {
-    const manifest = await manifestOf(seq);
+    const manifest = await readManifestIfValid(seq);
     if (manifest === undefined || manifest.sealedAt > time) continue;
     if ((await readTombstone(vault, node, seq)) === undefined) return manifest;
   }
@@ -75,22 +78,22 @@ export async function lastCapture(vault: Vault, node: string, time: string): Pro
 }
 
 /** The last capture of a participant’s users before it was restored, and when that was. Undefined if it was not. */
-export async function beforeRestore(
+export async function findCaptureBeforeRestore(
   vault: Vault,
   { nodes }: Config,
   users: string,
   now: string,
 ): Promise<{ readonly capture: Manifest; readonly restoredAt: string } | undefined> {
-  const newest = await lastCapture(vault, users, now);
-  const owner = newest && (await ownerOf(vault, newest));
+  const newest = await findLastCapture(vault, users, now);
+  const owner = newest && (await readCapturedParticipantId(vault, newest));
   if (owner === undefined) return undefined;
   for (const { name } of nodes) {
     const restore = await findNewestRestore(vault, name);
     if (restore?.act !== 'restored' || restore.set === undefined) continue;
-    const states = await participantsIn(vault, name, Number(restore.set.split('/')[1]));
+    const states = await readParticipantStates(vault, name, Number(restore.set.split('/')[1]));
     const state = states.find(({ identity }) => identity === owner);
-    const restoredAt = state && (await restoredSince(vault, name, state));
-    const capture = restoredAt === undefined ? undefined : await lastCapture(vault, users, restoredAt);
+    const restoredAt = state && (await findFirstRestoreTime(vault, name, state));
+    const capture = restoredAt === undefined ? undefined : await findLastCapture(vault, users, restoredAt);
     if (restoredAt !== undefined && capture !== undefined) return { capture, restoredAt };
   }
   return undefined;

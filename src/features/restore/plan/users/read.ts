@@ -1,15 +1,17 @@
-import type { CliContext } from '../../../../cli/command.ts';
 import { isSetNode } from '../../../../config/order.ts';
+import type { Config } from '../../../../config/schema.ts';
+import type { Vault } from '../../../../core/vault.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import type { CantonUsersNode } from '../../../../protocols/canton-users/schema.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
-import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { getNode, type LoadedConfig, UnknownNode } from '../../../shared/config.ts';
-import { decryptionMeant } from '../../../shared/trust.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import { getNode, UnknownNode } from '../../../shared/config.ts';
+import type { BaseContext } from '../../../shared/context.ts';
+import { openDecryption } from '../../../shared/decryption.ts';
 import { refuseUnsound } from '../../apply/soundness.ts';
 
 /** The node of the config with the participant's JSON Ledger API. Throws `UnknownNode`. */
-export function usersNode({ config }: LoadedConfig, name: string | undefined): CantonUsersNode {
+export function getUsersNode(config: Config, name: string | undefined): CantonUsersNode {
   const nodes = config.nodes.filter(({ protocol }) => protocol === 'canton-users');
   if (nodes.length === 0) {
     throw new UnknownNode(
@@ -18,21 +20,21 @@ export function usersNode({ config }: LoadedConfig, name: string | undefined): C
     );
   }
   const node = getNode({ ...config, nodes }, name);
-  if (!isSetNode(node)) throw new TypeError('users are no chain');
+  if (!isSetNode(node)) throw new TypeError('a canton-users node cannot be a chain');
   return node as CantonUsersNode;
 }
 
-/** The users in a set. Rejects with `SetNotSound` or `UsersDamaged`. */
-export async function usersIn(
-  shell: CliContext,
+/** Reads the users document of a verified set. Rejects with `SetNotSound` or `UsersDamaged`. */
+export async function readVerifiedUsers(
+  ctx: BaseContext,
   set: VerifiedSet,
-  { vault }: Pick<VerifySetOptions, 'vault'>,
+  vault: Vault,
   identity: string | undefined,
 ): Promise<UsersDocument> {
   refuseUnsound(set);
   const [captured] = set.proof.artifacts;
   if (captured === undefined) throw new TypeError(`${set.report.set} has no artifact`);
-  const decrypt = await decryptionMeant(shell, identity);
+  const decrypt = await openDecryption(ctx, identity);
   const bytes = Buffer.concat(await Array.fromAsync(openArtifact(vault, captured.artifact, decrypt)));
   return parseUsersDocument(bytes);
 }

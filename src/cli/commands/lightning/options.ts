@@ -1,7 +1,8 @@
 import { InvalidArgumentError } from 'commander';
 
-/** An option that is a number greater than 0. */
-export function positive(text: string): number {
+export const LIGHTNINGD_ARGUMENTS = ['[lightningd...]', 'after `--`: the arguments of lightningd'] as const;
+
+export function parsePositive(text: string): number {
   const number = Number(text);
   if (!(number > 0)) throw new InvalidArgumentError('it is a number greater than 0.');
   return number;

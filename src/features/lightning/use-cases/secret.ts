@@ -1,13 +1,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { deriveNodeId, detectSecretFormat } from '../../../protocols/lightning/secret.ts';
 import type { LightningdOption } from '../plugin/lightningd-config.ts';
 
 export type SecretStatus =
   | { readonly kind: 'matches' }
   | { readonly kind: 'missing' }
-  /** lightningd would end with it. */
+  /** lightningd would exit with this secret. */
   | { readonly kind: 'wrong'; readonly why: string }
   | { readonly kind: 'unchecked'; readonly why: string };
 
@@ -37,4 +38,23 @@ export function compareSecret(
     };
   if (found === nodeId) return { kind: 'matches' };
   return { kind: 'wrong', why: `${file} is the secret of the node ${found}, not of ${nodeId}` };
+}
+
+/** The command that writes a component of the newest set into `folder`. It needs no config: a new machine has none. */
+export const formatRestoreCommand = (component: string, folder: string, name: string): string =>
+  `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
+
+/** The instruction for getting the node's own secret into the folder. Undefined if it is there already. */
+export function formatSecretStep(secret: SecretStatus, folder: string): string | undefined {
+  const restore = `\`${formatRestoreCommand('hsm-secret', folder, 'hsm_secret')}\``;
+  switch (secret.kind) {
+    case 'matches':
+      return undefined;
+    case 'missing':
+      return `${join(folder, 'hsm_secret')} is missing, and lightningd would make a new one. Get the node’s own: ${restore}`;
+    case 'wrong':
+      return `${secret.why}. Move it to another folder, and keep it. Then get the node’s own: ${restore}`;
+    case 'unchecked':
+      return `See that lightningd has the node’s own secret: ${secret.why}. To get it: ${restore}`;
+  }
 }

@@ -5,24 +5,24 @@ import { findDifferentRow } from '../different-row.ts';
 import { checkDatabase } from '../log/rebuild.ts';
 import type { PrecheckResult } from '../plugin/precheck.ts';
 import { withLockedDatabase } from '../restore/locked-database.ts';
-import type { OwnReplica } from './node.ts';
+import type { LocalNode } from './local-node.ts';
 
 /**
  * Compares every row of the stopped node's database with the newest one of the replica, which rebuilds it. Rejects with
- * `NodeRuns` if it is not stopped: reading its database could end it.
+ * `NodeRuns` if lightningd is running, because reading its database could crash it.
  */
-export async function compareRows({ folder, database, connect }: OwnReplica): Promise<PrecheckResult> {
+export async function compareRows({ folder, database, connect }: LocalNode): Promise<PrecheckResult> {
   if (!existsSync(database)) return { problems: [], open: [] };
   return withLockedDatabase(folder, database, async () => {
     // A file of this size may not fit in the folder for temporary files.
-    const own = await mkdtemp(join(folder, 'ledgerhold-check-'));
+    const tempFolder = await mkdtemp(join(folder, 'ledgerhold-check-'));
     const replica = await connect();
     try {
-      const newest = join(own, 'newest');
+      const newest = join(tempFolder, 'newest');
       const { version } = await replica.download(newest);
       if (checkDatabase(database) !== version) {
-        const later = `lightningd was killed before it had version ${version}, so no rows were compared: \`ledgerhold lightning snapshot\` does it`;
-        return { problems: [], open: [later] };
+        const reason = `lightningd was killed before it had version ${version}, so no rows were compared: \`ledgerhold lightning snapshot\` does it`;
+        return { problems: [], open: [reason] };
       }
       const row = findDifferentRow(database, newest);
       if (row === undefined) return { problems: [], open: [] };
@@ -30,7 +30,7 @@ export async function compareRows({ folder, database, connect }: OwnReplica): Pr
       return { problems: [problem], open: [] };
     } finally {
       await replica.close();
-      await rm(own, { recursive: true });
+      await rm(tempFolder, { recursive: true });
     }
   });
 }

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { ownOf, takeUpReturned } from '../../../src/features/members/deliver-now.ts';
-import { refuseFolder } from '../../../src/features/members/folders.ts';
+import { ownOf, recheckMissingDisks } from '../../../src/features/members/deliver-now.ts';
+import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import type { OpenRegistry } from '../../../src/features/members/members.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
@@ -28,9 +28,9 @@ test.each(['share', 'share/inner', '.'])(
   'a folder that shares files with another member’s is refused: %s',
   async (path) => {
     const registry = await registered();
-    await expect(refuseFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
-    await refuseFolder(registry, 'bank-b', join(home, 'share-of-bank-b'));
-    await refuseFolder(registry, 'bank-a', join(home, path));
+    await expect(assertSeparateFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
+    await assertSeparateFolder(registry, 'bank-b', join(home, 'share-of-bank-b'));
+    await assertSeparateFolder(registry, 'bank-a', join(home, path));
   },
 );
 
@@ -49,7 +49,7 @@ test('`deliver` takes a member up again whose disk is back, and no other', async
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });
   const stateAfter = async (faults: readonly object[]) => {
     const destinationOf = () => ({ check: async () => faults });
-    await takeUpReturned({ ...registry, destinationOf } as never, () => true);
+    await recheckMissingDisks({ ...registry, destinationOf } as never, () => true);
     return (await readMember(registry.vault, 'bank-a'))?.value.state;
   };
   expect(await stateAfter([fault])).toBe('suspended');

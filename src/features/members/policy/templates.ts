@@ -5,40 +5,41 @@ import {
   type MemberBucketSpec,
   toMemberAccess,
 } from '../../../core/members/template.ts';
-import { memberTerraform } from './terraform.ts';
+import { formatTerraformModule } from './terraform.ts';
 
 /** The tools that there are templates for. */
 export const TEMPLATES = ['cdk', 'cloudformation', 'terraform', 'json'] as const;
 export type TemplateKind = (typeof TEMPLATES)[number];
 
 /**
- * The lines of a member's template. `place`: the member's account and Region, if known. `partition`: theirs and ours.
- * `json`: only the policy.
+ * The lines of a member's template. `location`: the member's account and Region, if known. `partition`: that of
+ * both member and operator. The kind `json` gives only the bucket policy.
  */
-export function memberTemplate(
+export function formatMemberTemplate(
   kind: TemplateKind,
   spec: MemberBucketSpec,
-  place: AwsLocation | undefined,
+  location: AwsLocation | undefined,
   partition: string,
 ): string[] {
   switch (kind) {
     case 'cdk':
-      return memberCdk(spec, place);
+      return formatCdkApp(spec, location);
     case 'cloudformation':
-      return json(buildMemberCloudFormation(spec));
+      return formatJsonLines(buildMemberCloudFormation(spec));
     case 'terraform':
-      return memberTerraform(spec);
+      return formatTerraformModule(spec);
     case 'json':
       // Bucket name and key ARN are known, so the template has no placeholders.
-      return json(buildMemberBucketPolicy(toMemberAccess(spec, { account: '', region: '', partition }, '')));
+      return formatJsonLines(buildMemberBucketPolicy(toMemberAccess(spec, { account: '', region: '', partition }, '')));
   }
 }
 
-const json = (value: unknown): string[] => JSON.stringify(value, undefined, 2).split('\n');
+export const formatJsonLines = (value: unknown): string[] => JSON.stringify(value, undefined, 2).split('\n');
 
-function memberCdk(spec: MemberBucketSpec, place: AwsLocation | undefined): string[] {
+function formatCdkApp(spec: MemberBucketSpec, location: AwsLocation | undefined): string[] {
   const region = spec.operatorRegion === undefined ? '' : `-${spec.operatorRegion}`;
-  const env = place === undefined ? '' : `, { env: ${literal({ account: place.account, region: place.region })} }`;
+  const env =
+    location === undefined ? '' : `, { env: ${formatLiteral({ account: location.account, region: location.region })} }`;
   return [
     "import { App, CfnOutput, Stack } from 'aws-cdk-lib';",
     "import { MemberBucket } from 'ledgerhold/cdk';",
@@ -47,15 +48,17 @@ function memberCdk(spec: MemberBucketSpec, place: AwsLocation | undefined): stri
     'const app = new App();',
     `const stack = new Stack(app, 'LedgerholdMember-${spec.network}${region}'${env});`,
     "const { bucket } = new MemberBucket(stack, 'Destination', {",
-    ...Object.entries(spec).flatMap(([name, value]) => (value === undefined ? [] : [`  ${name}: ${literal(value)},`])),
+    ...Object.entries(spec).flatMap(([name, value]) =>
+      value === undefined ? [] : [`  ${name}: ${formatLiteral(value)},`],
+    ),
     '});',
     "new CfnOutput(stack, 'BucketName', { value: bucket.bucketName });",
   ];
 }
 
-function literal(value: unknown): string {
+function formatLiteral(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
   if (typeof value !== 'object' || value === null) return String(value);
-  const parts = Object.entries(value).map(([name, each]) => `${name}: ${literal(each)}`);
+  const parts = Object.entries(value).map(([name, each]) => `${name}: ${formatLiteral(each)}`);
   return `{ ${parts.join(', ')} }`;
 }

@@ -1,0 +1,32 @@
+import { type Command, Option } from 'commander';
+import { MemberPolicyJson, toMemberPolicyJson } from '../../../features/members/policy/json.ts';
+import { buildMemberPolicy, type PolicyRequest } from '../../../features/members/policy/policy.ts';
+import { TEMPLATES, type TemplateKind } from '../../../features/members/policy/templates.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+
+type Flags = Omit<PolicyRequest, 'kind'> & { readonly for: TemplateKind };
+
+export function definePolicy(command: Command, act: HandlerFactory): void {
+  command
+    .command('policy')
+    .description('print a template for the member’s account: a bucket that only allows us to add files')
+    .addOption(
+      new Option('--for <tool>', 'the tool for the template; json: only the policy, for an existing bucket')
+        .choices(TEMPLATES)
+        .makeOptionMandatory(),
+    )
+    .option('--member <id>', 'default: the only one in the configuration')
+    .option('--bucket <name>', 'its bucket; default: from the configuration, or an account-regional name')
+    .option('--kms [arn]', 'encrypt with a key of the member: this one, or a new one')
+    .option('--object-lock-days <days>', 'lock delivered files for this many days, in governance mode', Number)
+    .option('--grant-reads', 'allow us to read delivered files, to verify that they have not changed')
+    .option('--endpoint <url>', 'the address of an S3 server other than AWS: prints a policy for it')
+    .action(act(runPolicy));
+}
+
+async function runPolicy(cli: CliContext, { for: kind, ...flags }: Flags): Promise<CommandResult> {
+  const policy = await buildMemberPolicy(await loadContext(cli), { ...flags, kind });
+  const data = toMemberPolicyJson(policy);
+  return { exit: 0, code: 'POLICY', data, schema: MemberPolicyJson, text: policy.template, isDocument: true };
+}

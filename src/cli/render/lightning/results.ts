@@ -1,0 +1,65 @@
+import { OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
+import type { StartCheck } from '../../../features/lightning/use-cases/check.ts';
+import { formatLightningdArgs } from '../../../features/lightning/use-cases/local-node.ts';
+import type { ExportedRecords } from '../../../features/lightning/use-cases/records.ts';
+import type { DatabaseRestore } from '../../../features/lightning/use-cases/restore.ts';
+import type { PluginSetup } from '../../../features/lightning/use-cases/setup.ts';
+import type { ShipResult } from '../../../features/lightning/use-cases/ship.ts';
+import type { UploadedSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
+
+export const formatSetup = ({ file, steps }: PluginSetup): string[] => [
+  `Wrote ${file}. What is left to do:`,
+  ...steps.flatMap(([step, ...lines], index) => [`${index + 1}. ${step}`, ...lines.map((line) => `     ${line}`)]),
+];
+
+export function formatStartCheck({ status, problems, open, hasSpool }: StartCheck): string[] {
+  const unchecked = open.map((each) => `Not checked: ${each}.`);
+  if (status === 'UNGUARDED')
+    return ['Do not start lightningd:', ...problems.map((each) => `  ${each}.`), ...unchecked];
+  const spool = hasSpool ? ', or goes to the spool' : '';
+  return [`lightningd can start: each change of its database is replicated before it counts${spool}.`, ...unchecked];
+}
+
+export const formatSnapshot = ({ file, version }: UploadedSnapshot): string[] => [
+  `The replica has ${file}, version ${version}.`,
+  'Start lightningd: each change goes there first.',
+];
+
+export function formatShipment(result: ShipResult): string[] {
+  const { node, version } = result;
+  if (result.status === 'NOT_RESTORABLE') {
+    return [
+      `ALARM: ${node} has reached version ${result.newerVersion}, and the replica has only version ${version}`,
+      '  → Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
+    ];
+  }
+  if (version === null) return [`The replica has no change of ${node} yet`];
+  return [`${result.vault} has version ${version} of ${node}`];
+}
+
+export function formatDatabaseRestore(result: DatabaseRestore, args: readonly string[]): readonly string[] {
+  if (result.status === 'CLOSE_ONLY') return result.directions;
+  if (result.status === 'PLACE_AWAY') {
+    return [
+      `Nothing was restored: ${result.why}.`,
+      'It may have a newer state, and an older one would lose the funds of the channels.',
+      'Make it reachable, and run this again. Only if it is lost for good:',
+      `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgs(args)}`,
+    ];
+  }
+  const { file, node, nodeId, version, sha256, isStopped, warnings, steps } = result;
+  return [
+    `${file} is the newest database of ${node}: version ${version}${isStopped ? '' : ', as far as the replica knows'}`,
+    `  SHA-256 ${sha256}`,
+    ...(nodeId === null ? [] : [`  node id ${nodeId}`]),
+    ...warnings,
+    'What to do now:',
+    ...steps.map((step, index) => `  ${index + 1}. ${step}`),
+  ];
+}
+
+export const formatRecords = ({ file, version, at }: ExportedRecords): string[] => [
+  `${file} is for reading only: version ${version}, shipped at ${at}. The node may have made later changes.`,
+  `Each table name has the prefix ${OLD_TABLE_PREFIX}, so that lightningd cannot use it. For example:`,
+  `  sqlite3 ${file} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,
+];

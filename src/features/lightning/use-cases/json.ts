@@ -1,0 +1,113 @@
+import * as z from 'zod';
+import { Sha256 } from '../../../core/names.ts';
+import type { Json } from '../../shared/json.ts';
+import { PluginSettings } from '../plugin/settings.ts';
+import { RESTORE_SOURCES } from '../restore/decide.ts';
+import type { StartCheck } from './check.ts';
+import type { DatabaseRestore } from './restore.ts';
+import type { PluginSetup } from './setup.ts';
+import type { ShipResult } from './ship.ts';
+import type { UploadedSnapshot } from './snapshot.ts';
+import type { ReplicaHealth } from './status.ts';
+
+const Lines = z.array(z.string());
+
+export const PluginSetupJson = z.object({
+  file: z.string(),
+  node: z.string(),
+  pin: z.string(),
+  replica: PluginSettings.shape.replica.unwrap().nullable(),
+  line: z.string(),
+});
+
+export const toPluginSetupJson = ({ file, node, pin, replica, line }: PluginSetup): Json<typeof PluginSetupJson> => ({
+  file,
+  node,
+  pin,
+  replica: replica ?? null,
+  line,
+});
+
+export const StartCheckJson = z.object({ folder: z.string(), problems: Lines, open: Lines });
+
+export const toStartCheckJson = ({ folder, problems, open }: StartCheck): Json<typeof StartCheckJson> => ({
+  folder,
+  problems,
+  open,
+});
+
+export const SnapshotJson = z.object({ node: z.string(), version: z.int() });
+
+export const toSnapshotJson = ({ node, version }: UploadedSnapshot): Json<typeof SnapshotJson> => ({ node, version });
+
+/** `ReplicaStatus` describes the fields. */
+export const ReplicaHealthJson = z.object({
+  node: z.string(),
+  lease: z.int(),
+  version: z.int().nullable(),
+  committed: z.int().optional(),
+  nodeId: z.string().optional(),
+  newerVersion: z.int().optional(),
+  isStopped: z.boolean().optional(),
+  restoredVersion: z.int().optional(),
+  inVault: z.int().optional(),
+  maySpool: z.boolean().optional(),
+  connected: z.boolean(),
+  changedAt: z.string().optional(),
+  perWrite: z.object({ p50: z.number(), p99: z.number() }).optional(),
+  logSize: z.int(),
+  snapshotSize: z.int(),
+  compactedAt: z.string().optional(),
+  verifiedAt: z.string().optional(),
+  failure: z.string().optional(),
+  vault: z
+    .object({
+      url: z.string(),
+      checkedAt: z.string(),
+      newest: z.int(),
+      next: z.int(),
+      damage: z.object({ entries: Lines, foundAt: z.string(), mendedAt: z.string().optional() }).optional(),
+    })
+    .optional(),
+});
+
+export const toReplicaHealthJson = ({ replica }: ReplicaHealth): Json<typeof ReplicaHealthJson> => ({
+  ...replica,
+  version: replica.version ?? null,
+});
+
+export const ShipJson = z.union([
+  z.object({ node: z.string(), vault: z.string(), entries: z.int(), version: z.int().nullable() }),
+  z.object({ node: z.string(), version: z.int(), newerVersion: z.int() }),
+]);
+
+export const toShipJson = ({ status: _, ...fields }: ShipResult): Json<typeof ShipJson> => fields;
+
+export const DatabaseRestoreJson = z.union([
+  z.object({
+    node: z.string(),
+    nodeId: z.string().nullable(),
+    file: z.string(),
+    version: z.int(),
+    size: z.int(),
+    sha256: Sha256,
+    lease: z.int(),
+    isStopped: z.boolean(),
+    warnings: Lines,
+    steps: Lines,
+  }),
+  z.object({ why: z.string(), directions: Lines }),
+  z.object({ why: z.string(), places: z.array(z.enum(RESTORE_SOURCES)) }),
+]);
+
+export const toDatabaseRestoreJson = ({ status: _, ...fields }: DatabaseRestore): Json<typeof DatabaseRestoreJson> =>
+  fields;
+
+/** `ExportedRecords` is printed as it is. */
+export const RecordsJson = z.object({
+  node: z.string(),
+  file: z.string(),
+  version: z.int(),
+  at: z.string(),
+  tables: Lines,
+});

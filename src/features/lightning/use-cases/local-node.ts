@@ -1,0 +1,67 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import { connectReplica, type Replica } from '../connect.ts';
+import { TargetAway } from '../errors.ts';
+import {
+  getDatabasePath,
+  type LightningdConfig,
+  type LightningdOption,
+  readLightningdConfig,
+} from '../plugin/lightningd-config.ts';
+import { createNoReplicaError, type PluginSettings, readSettings } from '../plugin/settings.ts';
+import { getSpoolFolder, inspectSpool } from '../plugin/spool.ts';
+
+export interface NodeRequest {
+  /** The arguments that lightningd is started with. They determine its folder. */
+  readonly args: readonly string[];
+}
+
+/** The suffix for a printed command that makes it find the same lightningd folder. */
+export const formatLightningdArgs = (args: readonly string[]): string =>
+  args.length === 0 ? '' : ` -- ${args.map(quoteShellArg).join(' ')}`;
+
+/** The Lightning node on this machine. */
+export interface LocalNode {
+  /** The node's network folder, which has its database and the plugin's settings. */
+  readonly folder: string;
+  readonly options: readonly LightningdOption[];
+  readonly settings: PluginSettings;
+  /** The path of the database file, whether it exists or not. */
+  readonly database: string;
+  /**
+   * Connects to the node's replica; read-only without `lease`. Rejects with `TargetAway`, `WriteRefused`, or
+   * `SettingsUnusable` if the settings name no replica.
+   */
+  connect(lease?: number): Promise<Replica>;
+}
+
+export function loadLightningdConfig(ctx: BaseContext, args: readonly string[]): Promise<LightningdConfig> {
+  const cwd = ctx.resolvePath('.');
+  return readLightningdConfig({ args, cwd, home: ctx.childEnv['HOME'] ?? cwd });
+}
+
+/** Reads lightningd's config and the plugin's settings. Rejects with `SettingsUnusable`. */
+export async function openLocalNode(ctx: BaseContext, args: readonly string[]): Promise<LocalNode> {
+  const config = await loadLightningdConfig(ctx, args);
+  const { folder, options } = config;
+  const settings = await readSettings(folder);
+  const { replica, key, node } = settings;
+  const connect = async (lease = 0) => {
+    if (replica === undefined) throw createNoReplicaError(folder);
+    try {
+      return await connectReplica({ ...replica, key, node, lease });
+    } catch (error) {
+      throw error instanceof TargetAway ? addSpoolAlarm(error, getSpoolFolder(folder, node)) : error;
+    }
+  };
+  return { folder, options, settings, database: getDatabasePath(config), connect };
+}
+
+/** Adds an alarm to the error if the node has spooled changes while its replica is unreachable. */
+function addSpoolAlarm(error: TargetAway, folder: string): TargetAway {
+  const { size = 0 } = inspectSpool(folder) ?? {};
+  if (size === 0) return error;
+  const alarm = `ALARM: only ${folder} has the newest changes of this node (${formatBytes(size)})`;
+  return new TargetAway(`${error.message}. ${alarm}`, error.remedy, { cause: error });
+}

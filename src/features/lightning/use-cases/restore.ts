@@ -1,0 +1,111 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { BaseContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openVault, parseVaultLocation } from '../../shared/vaults.ts';
+import { readDatabaseVars } from '../database-vars.ts';
+import { TargetAway } from '../errors.ts';
+import { writeSettings } from '../plugin/settings.ts';
+import { readSpoolReplica, SPOOLS_FOLDER } from '../plugin/spool.ts';
+import type { RestoreSourceName } from '../restore/decide.ts';
+import { type Restored, type RestoreSource, restoreNewest } from '../restore/restore.ts';
+import { readNewestEntry } from '../vault/log.ts';
+import { type LocalNode, type NodeRequest, openLocalNode } from './local-node.ts';
+import { listCloseOnlyDirections, listStartSteps, UNCLEAN_STOP_WARNING } from './restore-steps.ts';
+import { compareSecret } from './secret.ts';
+
+export interface DatabaseRestoreRequest extends NodeRequest {
+  /** The path or URL of the vault that the replica ships to. If given, it is checked for newer changes. */
+  readonly vault?: string;
+  /** The sources that the operator has declared lost. */
+  readonly lost?: readonly RestoreSourceName[];
+  /** The old node's `SPOOLS_FOLDER`. Default: next to the new database. */
+  readonly spool?: string;
+}
+
+export interface RestoredDatabase extends Omit<Restored, 'kind'> {
+  readonly status: 'RESTORED';
+  readonly node: string;
+  readonly nodeId: string | null;
+  readonly file: string;
+  readonly warnings: readonly string[];
+  /** What to do before and after starting lightningd. */
+  readonly steps: readonly string[];
+}
+
+export type DatabaseRestore =
+  | RestoredDatabase
+  /** The newest state is lost, so the channels can only be closed. */
+  | { readonly status: 'CLOSE_ONLY'; readonly why: string; readonly directions: readonly string[] }
+  /** These sources are unreachable, and may have a newer state. */
+  | { readonly status: 'PLACE_AWAY'; readonly why: string; readonly places: readonly RestoreSourceName[] };
+
+/** Restores the node's newest database, or nothing: an older one would lose the funds of its channels. */
+export async function restoreDatabase(ctx: BaseContext, request: DatabaseRestoreRequest): Promise<DatabaseRestore> {
+  const { args, vault, lost = [] } = request;
+  const local = await openLocalNode(ctx, args);
+  const { folder, settings, database: to } = local;
+  const spools = resolveSpoolsFolder(ctx, request.spool, settings.node);
+  if (!lost.includes('replica')) assertOwnSpool(spools ?? join(dirname(to), SPOOLS_FOLDER), local);
+  const result = await restoreNewest({
+    connect: local.connect,
+    others: vault === undefined ? [] : [await openVaultSource(ctx, vault, local)],
+    lost,
+    to,
+    spools,
+    saveLease: (lease) => writeSettings(folder, { ...settings, lease }),
+  });
+  if (result.kind === 'restored') return toRestoredDatabase(local, result, args);
+  const { why } = result;
+  if (result.kind === 'unknown') return { status: 'PLACE_AWAY', why, places: result.places };
+  return { status: 'CLOSE_ONLY', why, directions: listCloseOnlyDirections(settings.node, why, folder, args) };
+}
+
+function resolveSpoolsFolder(ctx: BaseContext, spool: string | undefined, node: string): string | undefined {
+  const folder = spool === undefined ? undefined : ctx.resolvePath(spool);
+  if (folder !== undefined && !existsSync(join(folder, node)))
+    throw new UsageError(`${folder} has no spool of ${node}`, `Name the folder \`${SPOOLS_FOLDER}\` of the old node.`);
+  return folder;
+}
+
+/** Another node's spool would hide that this node's is missing, or permanently mark the replica as behind. */
+function assertOwnSpool(spools: string, { settings }: LocalNode): void {
+  const folder = join(spools, settings.node);
+  const pin = readSpoolReplica(folder);
+  if (pin === undefined || settings.replica === undefined || pin === settings.replica.pin) return;
+  throw new UsageError(
+    `${folder} is the spool of a node whose replica has the pin ${pin}, not ${settings.replica.pin}`,
+    'Name this node’s spool with --spool. If this is the one, restore from the replica with that pin. Only if lightningd was never started after you gave this replica a snapshot, restore without the spool.',
+  );
+}
+
+async function openVaultSource(ctx: BaseContext, url: string, { settings }: LocalNode): Promise<RestoreSource> {
+  const vault = await openVault(parseVaultLocation(url, ctx.resolvePath('.')), ctx.resolvePath);
+  const location = { vault, node: settings.node, signedBy: settings.replica?.pin ?? '' };
+  const newest = async () => {
+    const entry = await readNewestEntry(location);
+    // The user expects entries here, so an empty vault is the wrong vault.
+    if (entry === undefined)
+      throw new TargetAway(`${vault.url} has no change of ${settings.node}`, 'Check its address.');
+    return entry.header.version ?? undefined;
+  };
+  return { place: 'vault', newest };
+}
+
+function toRestoredDatabase(local: LocalNode, restored: Restored, args: readonly string[]): RestoredDatabase {
+  const { version, size, sha256, lease, isStopped } = restored;
+  const nodeId = readDatabaseVars(local.database)?.nodeId;
+  return {
+    status: 'RESTORED',
+    node: local.settings.node,
+    nodeId: nodeId ?? null,
+    file: local.database,
+    version,
+    size,
+    sha256,
+    lease,
+    isStopped,
+    warnings: isStopped ? [] : [UNCLEAN_STOP_WARNING],
+    steps: listStartSteps(compareSecret(local, nodeId), local.folder, args),
+  };
+}

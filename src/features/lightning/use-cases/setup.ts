@@ -1,0 +1,100 @@
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import { PACKAGE_ROOT } from '../../shared/package-root.ts';
+import { computePin, generatePrivateKey } from '../identity.ts';
+import { findSettings, type PluginSettings, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
+import { formatLightningdArgs, loadLightningdConfig, type NodeRequest } from './local-node.ts';
+
+const PLUGIN_LINE = `important-plugin=${join(PACKAGE_ROOT, 'dist/ledgerhold-lightning-plugin.js')}`;
+
+/** The default PATH of a systemd service. The plugin runs with the first `node` in it. */
+const SERVICE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+
+/** Settings that are absent do not change. */
+export interface PluginSetupRequest extends NodeRequest {
+  readonly node?: string;
+  readonly replica?: PluginSettings['replica'];
+  /** Seconds after which the node continues without its replica. 0: it always waits. */
+  readonly aloneAfter?: number;
+}
+
+export interface PluginSetup {
+  /** The settings file. */
+  readonly file: string;
+  readonly node: string;
+  /** The pin of the node's key. */
+  readonly pin: string;
+  readonly replica: PluginSettings['replica'];
+  /** The line for lightningd's config. */
+  readonly line: string;
+  /** What remains to be done. Each step is an instruction, followed by commands or details. */
+  readonly steps: readonly (readonly string[])[];
+}
+
+/** Writes the plugin's settings. Generates the node's key the first time, and keeps it afterwards. */
+export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
+  const { folder, file: configFile } = await loadLightningdConfig(ctx, request.args);
+  // The mode that lightningd gives the folder at its first start.
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const present = (await findSettings(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };
+  const settings = mergeSettings(present, request);
+  await writeSettings(folder, settings);
+  return {
+    file: join(folder, SETTINGS_FILE),
+    node: settings.node,
+    pin: computePin(settings.key),
+    replica: settings.replica,
+    line: PLUGIN_LINE,
+    steps: listSetupSteps(present, settings, configFile, request.args),
+  };
+}
+
+function mergeSettings(present: PluginSettings, { node, replica, aloneAfter }: PluginSetupRequest): PluginSettings {
+  const { spool: before, ...others } = present;
+  const spool = aloneAfter === undefined ? before : { megabytes: 1000, ...before, afterSeconds: aloneAfter };
+  return {
+    ...others,
+    ...(node !== undefined && { node }),
+    ...(replica !== undefined && { replica }),
+    ...(spool !== undefined && spool.afterSeconds > 0 && { spool }),
+  };
+}
+
+function listSetupSteps(
+  present: PluginSettings,
+  settings: PluginSettings,
+  configFile: string,
+  args: readonly string[],
+): string[][] {
+  const argv = formatLightningdArgs(args);
+  const { replica: before } = present;
+  const isReplaced = before !== undefined && (before.pin !== settings.replica?.pin || present.node !== settings.node);
+  return [
+    ...(isReplaced
+      ? [
+          [
+            `Stop the replica that was at ${before.host}:${before.port}, and remove what it keeps of ${present.node}, unless that is another node’s.`,
+            'From the next change on that is an old state: a restore from it would lose the funds of the channels.',
+          ],
+        ]
+      : []),
+    [
+      'On the machine of the replica, start it with this option. It prints its address and pin:',
+      `ledgerhold lightning replica --node ${quoteShellArg(settings.node)}=${computePin(settings.key)}`,
+    ],
+    ...(settings.replica === undefined
+      ? [['Here, name it:', `ledgerhold lightning setup --replica HOST:PORT=PIN${argv}`]]
+      : []),
+    [`Add this line to ${configFile}:`, PLUGIN_LINE],
+    ['If the node has a database already: stop it, and send that once:', `ledgerhold lightning snapshot${argv}`],
+    [
+      'If systemd starts lightningd, run `systemctl edit lightningd` and add these lines. They let the plugin find and run Node.js:',
+      '[Service]',
+      `Environment="PATH=${[...new Set([dirname(process.execPath), ...SERVICE_PATH])].join(':')}"`,
+      `ExecStartPre=${process.execPath} ${join(PACKAGE_ROOT, 'dist/ledgerhold.js')} lightning check${argv}`,
+      'MemoryDenyWriteExecute=no',
+    ],
+  ];
+}

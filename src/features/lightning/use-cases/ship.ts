@@ -1,0 +1,103 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { createAgeEncryption } from '../../../io/age.ts';
+import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';
+import { readAcknowledged } from '../log/acknowledged.ts';
+import { readNewerVersion } from '../replica/newer-version.ts';
+import type { Link } from '../vault/entry.ts';
+import { maintainVault } from '../vault/maintain.ts';
+import { findResumePoint } from '../vault/resume.ts';
+
+const HOUR_MS = 3_600_000;
+
+export interface ShipRequest {
+  readonly node: string;
+  /** A path or URL. */
+  readonly vault: string;
+  /** The age recipients that can decrypt the vault's entries. */
+  readonly recipient: readonly string[];
+  /** The replica's folder. */
+  readonly folder: string;
+  /** Seconds between shipments. */
+  readonly every: number;
+  /** Hours between checks of the vault's entries. */
+  readonly checkEvery: number;
+  /** Stops as soon as the vault is up to date. */
+  readonly once?: boolean;
+}
+
+export type ShipResult =
+  | {
+      readonly status: 'SHIPPED';
+      readonly node: string;
+      readonly vault: string;
+      readonly entries: number;
+      readonly version: number | null;
+    }
+  /** The node has reached `newerVersion`, which neither the replica nor the vault has. */
+  | {
+      readonly status: 'NOT_RESTORABLE';
+      readonly node: string;
+      readonly version: number;
+      readonly newerVersion: number;
+    };
+
+/**
+ * Copies a local replica's changes to a vault. Without `once` it retries while the vault is unreachable, and only ever
+ * rejects: when the signal aborts, or if continuing could do harm.
+ */
+export async function shipToVault(
+  ctx: BaseContext,
+  { node, every, once, ...request }: ShipRequest,
+): Promise<ShipResult> {
+  const folder = ctx.resolvePath(request.folder);
+  if (!existsSync(join(folder, node)))
+    throw new UsageError(
+      `${folder} has no node ${node}`,
+      'Give the --folder of the replica, and a node that it keeps.',
+    );
+  const signer = await createKeyFileSigner(join(folder, 'key.pem'));
+  const encryption = createAgeEncryption(request.recipient);
+  const vault = await openWritableVault(parseVaultLocation(request.vault, ctx.resolvePath('.')), ctx.resolvePath);
+  const writer = { vault, node, signer, encryption, clock: ctx.clock };
+  const signedBy = await signer.fingerprint();
+  const warn = (message: string) => ctx.report({ type: 'warning', message });
+  const { signal } = ctx;
+  const maintenance = {
+    folder: join(folder, node),
+    writer,
+    signedBy,
+    checkEvery: request.checkEvery * HOUR_MS,
+    warn,
+    signal,
+  };
+  for (let newest: Link | undefined; ; ) {
+    try {
+      newest = await maintainVault(maintenance, newest ?? (await findResumePoint(maintenance, signedBy)));
+      if (once === true) return findReplicaLag(node, maintenance.folder) ?? toShippedResult(node, vault.url, newest);
+    } catch (error) {
+      if (once === true || !(error instanceof LedgerholdError) || error.kind !== 'external') throw error;
+      warn(`${error.message}. The replica continues, and shipping is retried in ${every} s.`);
+      // An entry may have been stored although the response was lost.
+      newest = undefined;
+    }
+    await sleep(every * 1000, undefined, { signal });
+  }
+}
+
+function findReplicaLag(node: string, folder: string): ShipResult | undefined {
+  const { version } = readAcknowledged(folder);
+  if (version === undefined) return undefined;
+  const newerVersion = readNewerVersion(folder, version);
+  return newerVersion === undefined ? undefined : { status: 'NOT_RESTORABLE', node, version, newerVersion };
+}
+
+function toShippedResult(node: string, vault: string, newest: Link | undefined): ShipResult {
+  const { n: entries = 0, version = null } = newest?.header ?? {};
+  return { status: 'SHIPPED', node, vault, entries, version };
+}

@@ -1,0 +1,27 @@
+import type { BaseContext } from '../../shared/context.ts';
+import { findStatusFault, type ReplicaFault } from '../commands/faults.ts';
+import type { ReplicaStatus } from '../ports.ts';
+import { type NodeRequest, openLocalNode } from './local-node.ts';
+
+export type ReplicaHealth = { readonly replica: ReplicaStatus } & (
+  | { readonly status: 'IN_STEP' | 'NODE_AWAY' | 'NOTHING_YET' }
+  | { readonly status: 'FAULT'; readonly fault: ReplicaFault }
+);
+
+/** Queries the replica of this machine's node. Rejects with `TargetAway` if the replica does not answer. */
+export async function queryReplicaHealth(ctx: BaseContext, { args }: NodeRequest): Promise<ReplicaHealth> {
+  const { connect } = await openLocalNode(ctx, args);
+  const replica = await connect();
+  try {
+    return evaluateReplicaStatus(await replica.status());
+  } finally {
+    await replica.close();
+  }
+}
+
+export function evaluateReplicaStatus(replica: ReplicaStatus): ReplicaHealth {
+  const fault = findStatusFault(replica);
+  if (fault !== undefined) return { status: 'FAULT', fault, replica };
+  if (replica.version === undefined) return { status: 'NOTHING_YET', replica };
+  return { status: replica.connected ? 'IN_STEP' : 'NODE_AWAY', replica };
+}

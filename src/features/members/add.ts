@@ -1,0 +1,40 @@
+import { MemberId } from '../../core/members/members.ts';
+import { checkMember } from '../../vault/members/check.ts';
+import { readMember, registerDestination } from '../../vault/members/members.ts';
+import type { Context } from '../shared/context.ts';
+import { openDeployedDelivery } from './deployed-delivery.ts';
+import { assertSeparateFolder } from './folders.ts';
+import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
+import { openRegistry } from './members.ts';
+import { type DestinationOptions, resolveDestination } from './resolve-destination.ts';
+import { applyAction, enableDeliveries } from './update.ts';
+
+export interface AddMemberRequest extends DestinationOptions {
+  readonly member: string;
+  /** Makes the member a backup target if the check passes. */
+  readonly deliver?: boolean;
+  /** Registers the same destination again, so that everything is delivered again. */
+  readonly again?: boolean;
+  readonly chainFiles?: boolean;
+}
+
+/** Registers or changes a member's destination and checks it. If only AWS can reach it, starts the check there. */
+export async function addMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
+  const { member: id, deliver, again, chainFiles, ...options } = request;
+  const registry = await openRegistry(ctx, ctx);
+  const reusesDestination = again === true && Object.keys(options).length === 0 && MemberId.safeParse(id).success;
+  const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
+  const destination = previous ?? resolveDestination(ctx, id, options);
+  if (destination.kind === 'folder') await assertSeparateFolder(registry, id, destination.path);
+  let member = await registerDestination(registry, id, destination, again);
+  if (chainFiles !== undefined) member = await applyAction(registry, member, { what: 'set', chainFiles });
+  const deployed = await openDeployedDelivery(registry);
+  if (deployed?.serves(member) === true) {
+    member = await applyAction(registry, member, { what: 'ask' });
+    if (deliver === true) member = await enableDeliveries(registry, member);
+    return toCheckStartedResult(registry, member, await deployed.start(member));
+  }
+  member = await checkMember(registry, member);
+  if (deliver === true && hasPassedCheck(member)) member = await enableDeliveries(registry, member);
+  return toMemberResult(registry, member);
+}

@@ -1,0 +1,59 @@
+import { LedgerholdError } from '../../core/errors.ts';
+import type { Member } from '../../core/members/members.ts';
+import { checkMember } from '../../vault/members/check.ts';
+import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import type { Context } from '../shared/context.ts';
+import { openDeployedDelivery } from './deployed-delivery.ts';
+import { hasPassedCheck } from './member-result.ts';
+import { type OpenRegistry, openRegistry, requireMember } from './members.ts';
+import { applyAction } from './update.ts';
+
+export interface CheckMembersRequest {
+  /** Default: all members that have not left. */
+  readonly member?: string | undefined;
+}
+
+export interface MemberChecks {
+  readonly status: 'CHECKED' | 'CHECK_FAILED' | 'NOT_CHECKED' | 'CHECK_ASKED';
+  /** The members that this machine has checked, whether they passed or not. */
+  readonly checked: readonly Member[];
+  /** The ids of members whose check was started on AWS. */
+  readonly started: readonly string[];
+  /** Members that could not be read or reached. */
+  readonly unchecked: readonly UnreadableMember[];
+}
+
+/** Tests the members' destinations. Rejects if a member is named and cannot be reached. */
+export async function checkMembers(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
+  const registry = await openRegistry(ctx, ctx);
+  const { members, unreadable } = await selectMembers(registry, id);
+  const registered = members.filter(({ destination }) => destination !== null);
+  const deployed = await openDeployedDelivery(registry);
+  const onAws = registered.filter((member) => deployed?.serves(member) === true);
+  for (const member of onAws) await applyAction(registry, member, { what: 'ask' });
+  if (onAws.length > 0) await deployed?.start();
+  const checked: Member[] = [];
+  const unreachable: UnreadableMember[] = [];
+  for (const member of registered.filter((each) => !onAws.includes(each))) {
+    try {
+      checked.push(await checkMember(registry, member));
+    } catch (error) {
+      if (id !== undefined || !(error instanceof LedgerholdError)) throw error;
+      unreachable.push({ id: member.member, fault: error });
+    }
+  }
+  const result = { checked, started: onAws.map(({ member }) => member), unchecked: [...unreachable, ...unreadable] };
+  return { status: getStatus(result), ...result };
+}
+
+async function selectMembers(registry: OpenRegistry, id: string | undefined) {
+  if (id !== undefined) return { members: [await requireMember(registry, id)], unreadable: [] };
+  const { members, unreadable } = await readMembers(registry.vault);
+  return { members: members.map(({ value }) => value).filter(({ state }) => state !== 'left'), unreadable };
+}
+
+function getStatus({ checked, started, unchecked }: Omit<MemberChecks, 'status'>): MemberChecks['status'] {
+  if (!checked.every(hasPassedCheck)) return 'CHECK_FAILED';
+  if (unchecked.length > 0) return 'NOT_CHECKED';
+  return started.length > 0 ? 'CHECK_ASKED' : 'CHECKED';
+}

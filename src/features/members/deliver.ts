@@ -1,0 +1,68 @@
+import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
+import type { Member } from '../../core/members/members.ts';
+import type { Context } from '../shared/context.ts';
+import { listKeyWarnings } from '../shared/signing-keys.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { deliverNow, isOff, type LocalDelivery, recheckMissingDisks } from './deliver-now.ts';
+import { openDeployedDelivery } from './deployed-delivery.ts';
+import { openRegistry, requireMember } from './members.ts';
+import { applyAction } from './update.ts';
+
+export interface DeliverRequest {
+  /** Default: every member that is a backup target. */
+  readonly member?: string;
+}
+
+/** Only AWS delivers. That may take hours, so the result appears in the registry. */
+interface DeliveryStarted {
+  readonly status: 'STARTED';
+  readonly execution: string;
+  readonly member?: string;
+}
+
+interface DeliveryFinished extends LocalDelivery {
+  readonly status: 'DELIVERED' | 'NOBODY_TO_DELIVER_TO' | 'DAMAGED' | 'TAMPERED' | 'MEMBER_SUSPENDED' | 'MEMBER_FAILED';
+  readonly warnings: readonly string[];
+  /** The execution on AWS that delivers to the other members. */
+  readonly execution: string | undefined;
+}
+
+export type DeliverResult = DeliveryStarted | DeliveryFinished;
+
+/** Delivers the chain files that the members' receipts do not list yet. */
+export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
+  const registry = await openRegistry(ctx, ctx);
+  const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
+  if (only !== undefined && isOff(registry, only)) {
+    const message = `${only.member} is disabled in the configuration (enabled: false)`;
+    throw new UsageError(message, 'Remove that to deliver to it.');
+  }
+  const deployed = await openDeployedDelivery(registry);
+  if (only !== undefined && deployed?.serves(only) === true) {
+    // Requesting a check makes a failed member due at once.
+    if (only.state === 'degraded') await applyAction(registry, only, { what: 'ask' });
+    // An execution with a new name also finds the files that were sealed since the member last changed.
+    return { status: 'STARTED', execution: await deployed.start(), member: only.member };
+  }
+  const warnings = await listKeyWarnings(ctx);
+  for (const message of warnings) ctx.report({ type: 'warning', message });
+  const isSelected = (member: Member) => only === undefined || member.member === only.member;
+  await recheckMissingDisks(registry, isSelected);
+  const note = (message: string) => ctx.report({ type: 'progress', message });
+  const all = await deliverNow({ note, signal: ctx.signal }, registry, { takes: isSelected, now: only !== undefined });
+  const local = only === undefined ? all : { ...all, unreadable: [] };
+  const execution = only === undefined ? await deployed?.start() : undefined;
+  const isEmpty = local.ends.length + local.unreadable.length + local.damages.length === 0;
+  if (execution !== undefined && isEmpty) return { status: 'STARTED', execution };
+  return { status: getStatus(local), ...local, warnings, execution };
+}
+
+/** The worst outcome decides. Paused deliveries are not a failure. */
+function getStatus({ ends, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+  if (unreadable.length + damages.length > 0) return 'DAMAGED';
+  if (ends.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
+  const outcomes = ends.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');
+  if (outcomes.includes('suspended')) return 'MEMBER_SUSPENDED';
+  if (outcomes.some((outcome) => outcome !== 'whole')) return 'MEMBER_FAILED';
+  return outcomes.length > 0 ? 'DELIVERED' : 'NOBODY_TO_DELIVER_TO';
+}

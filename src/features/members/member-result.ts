@@ -1,0 +1,32 @@
+import type { Member } from '../../core/members/members.ts';
+import { isOff } from './deliver-now.ts';
+import type { OpenRegistry } from './members.ts';
+
+/** A member after a change. */
+export interface MemberResult {
+  /** The member's state, unless a check has failed, has only been started, or cannot end a suspension. */
+  readonly status: Uppercase<Member['state']> | 'CHECK_FAILED' | 'CHECK_ASKED' | 'MEMBER_SUSPENDED';
+  readonly member: Member;
+  /** Whether the config disables the member. */
+  readonly isDisabled: boolean;
+  /** With `CHECK_ASKED`: the execution on AWS that runs the check, and writes its result into the registry. */
+  readonly execution?: string;
+  /** True if the member was to be resumed, but stays suspended. */
+  readonly isRefused?: true;
+  /** What to do after a refusal, if the member's own fault does not say it. */
+  readonly remedy?: string;
+}
+
+export const hasPassedCheck = ({ check }: Member): boolean => check !== null && check.faults.length === 0;
+
+export function toMemberResult(registry: OpenRegistry, member: Member): MemberResult {
+  const hasFailed = member.state !== 'left' && member.check !== null && !hasPassedCheck(member);
+  const status = hasFailed ? 'CHECK_FAILED' : (member.state.toUpperCase() as Uppercase<Member['state']>);
+  return { status, member, isDisabled: isOff(registry, member) };
+}
+
+export const toCheckStartedResult = (registry: OpenRegistry, member: Member, execution: string): MemberResult => ({
+  ...toMemberResult(registry, member),
+  status: 'CHECK_ASKED',
+  execution,
+});

@@ -1,0 +1,62 @@
+import { getRegionForNames } from '../../config/named-region.ts';
+import type { Config } from '../../config/schema.ts';
+import {
+  createAnotherOwnerFault,
+  createMissingRoleDestination,
+  createRefusingDestination,
+} from '../../core/members/destinations-on-aws.ts';
+import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
+import { getRegionPartition } from '../../core/partitions.ts';
+import type { Clock } from '../../core/ports.ts';
+import { createFolderDestination } from '../../local/members/folder-destination.ts';
+import { SealedFiles } from '../../local/members/sealed-files.ts';
+import type { CheckPorts } from '../../vault/members/check.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { UsageError } from '../shared/usage-error.ts';
+
+/** Returns a function that opens a member's folder or bucket. Opening makes no network calls. */
+export async function createDestinationOpener(
+  { config, path }: Pick<LoadedConfig, 'config' | 'path'>,
+  clock: Clock,
+): Promise<CheckPorts['destinationOf']> {
+  // Loads the AWS SDK only for buckets.
+  const { openS3Destination } = await import('../../aws/open.ts');
+  const { s3, folder } = config.vault;
+  const files = folder === undefined ? undefined : new SealedFiles(path(folder));
+  return ({ network, member, destination, wasSound }) => {
+    if (destination === null) throw new UsageError(`${member} has no destination`, 'Register one: `members add`.');
+    if (destination.kind === 'folder')
+      return createFolderDestination(destination.path, network, member, { wasSound, files });
+    const listed = config.members?.find(({ id }) => String(id) === member);
+    if (listed !== undefined && 'account' in listed && listed.account !== destination.account) {
+      return createRefusingDestination(
+        `the destination of ${member}`,
+        createAnotherOwnerFault(member, destination.account),
+      );
+    }
+    const address = { destination, network, member, wasSound };
+    if (destination.endpoint !== undefined) return openS3Destination(address, clock);
+    const operatorAccount = getOperatorAccount(config);
+    if (operatorAccount === undefined) return createMissingRoleDestination(member);
+    // Only S3 on AWS can copy without overwriting. For other servers, this process uploads the bytes.
+    const copySource = s3 !== undefined && s3.endpoint === undefined ? s3 : undefined;
+    // The KMS key of the vault's bucket is unknown here, so allow any: the role's own policy limits it.
+    const partition = getOperatorPartition(config);
+    const source = copySource && { ...copySource, kmsKey: `arn:${partition}:kms:*:${operatorAccount}:key/*` };
+    const roleArn = buildDeliveryRoleArn({
+      network,
+      operatorAccount,
+      operatorRegion: getRegionForNames(config),
+      partition,
+    });
+    return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);
+  };
+}
+
+/** The AWS account of the delivery role: that of the deployed network, or else that of a vault on AWS. */
+export const getOperatorAccount = ({ aws, vault: { s3 } }: Config): string | undefined =>
+  aws?.account ?? (s3?.endpoint === undefined ? s3?.account : undefined);
+
+/** The AWS partition of the delivery role. China and GovCloud are separate partitions. */
+export const getOperatorPartition = ({ aws, vault: { s3 } }: Config): string =>
+  getRegionPartition(aws?.region ?? (s3?.endpoint === undefined ? s3?.region : undefined) ?? '');

@@ -1,0 +1,84 @@
+import { getRegionForNames } from '../../../config/named-region.ts';
+import type { Config } from '../../../config/schema.ts';
+import {
+  type AwsLocation,
+  MemberBucketSpec,
+  parseAccountRegionalName,
+  parseKeyLocation,
+} from '../../../core/members/template.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { getOperatorAccount } from '../open-destination.ts';
+import type { TemplateKind } from './templates.ts';
+
+export interface BucketOptions {
+  readonly bucket?: string;
+  /** The ARN of the member's KMS key, or true for a new key. */
+  readonly kms?: string | true;
+  readonly objectLockDays?: number | undefined;
+  readonly grantReads?: boolean;
+}
+
+/** Throws `UsageError` if an option is invalid, or if the config has no AWS account. */
+export function buildBucketSpec(
+  config: Config,
+  member: string,
+  bucket: string | undefined,
+  options: BucketOptions,
+): MemberBucketSpec {
+  const operatorAccount = getOperatorAccount(config);
+  if (operatorAccount === undefined) {
+    const remedy = 'Write it as `account` under `aws`, or under `vault.s3` if the vault is a bucket on AWS.';
+    throw new UsageError('the configuration does not have your AWS account', remedy);
+  }
+  const days = options.objectLockDays;
+  const parsed = MemberBucketSpec.safeParse({
+    network: config.network,
+    member,
+    operatorAccount,
+    operatorRegion: getRegionForNames(config),
+    bucket: options.bucket ?? bucket,
+    key: options.kms === true ? 'new' : options.kms,
+    lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days },
+    reads: options.grantReads,
+  });
+  if (parsed.success) return parsed.data;
+  const [issue] = parsed.error.issues;
+  throw new UsageError(
+    `${OPTION_BY_FIELD[String(issue?.path[0])] ?? 'the member'}: ${issue?.message}`,
+    'See `ledgerhold members policy --help`.',
+  );
+}
+
+const OPTION_BY_FIELD: Readonly<Record<string, string>> = {
+  member: '--member',
+  bucket: '--bucket',
+  key: '--kms',
+  lock: '--object-lock-days',
+};
+
+/** Throws `UsageError` for a template that would fail at the member, or grant permissions to a wrong account. */
+export function assertUsableSpec(
+  { bucket, key, lock }: MemberBucketSpec,
+  location: AwsLocation | undefined,
+  kind: TemplateKind,
+): void {
+  const keyLocation = key === undefined ? undefined : parseKeyLocation(key);
+  const bucketLocation = bucket === undefined ? undefined : parseAccountRegionalName(bucket);
+  const locations = [location, bucketLocation, keyLocation].filter((each) => each !== undefined);
+  for (const { account, region } of locations) {
+    const [first] = locations;
+    if (first === undefined || (first.account === account && first.region === region)) continue;
+    const remedy =
+      'Bucket and key must be in the member’s account and in one Region. Check the configuration, a bucket name that ends in -an, and the key’s ARN.';
+    throw new UsageError(
+      `the member is in ${first.account} in ${first.region}, not in ${account} in ${region}`,
+      remedy,
+    );
+  }
+  if (kind !== 'json') return;
+  const remedy =
+    'Without a template the policy is for an existing bucket. Name it, or choose a template that creates one.';
+  if (bucket === undefined) throw new UsageError('the bucket’s name is unknown: give --bucket', remedy);
+  if (key === 'new') throw new UsageError('the key’s ARN is unknown: give --kms ARN', remedy);
+  if (lock !== undefined) throw new UsageError('--object-lock-days belongs to the bucket, not to its policy', remedy);
+}

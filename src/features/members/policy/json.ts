@@ -1,0 +1,37 @@
+import * as z from 'zod';
+import type { Json } from '../../shared/json.ts';
+import type { MemberPolicy } from './policy.ts';
+import { TEMPLATES } from './templates.ts';
+
+const OneOrMany = z.union([z.string(), z.array(z.string())]);
+
+const IamStatement = z.object({
+  Sid: z.string(),
+  Effect: z.enum(['Allow', 'Deny']),
+  Principal: z.union([z.literal('*'), z.object({ AWS: z.string() })]),
+  Action: OneOrMany.optional(),
+  Resource: OneOrMany.optional(),
+  Condition: z.record(z.string(), z.record(z.string(), OneOrMany)).optional(),
+});
+
+export const MemberPolicyJson = z.object({
+  network: z.string(),
+  member: z.string(),
+  bucket: z.string().nullable(),
+  prefix: z.string(),
+  role: z.string().nullable(),
+  for: z.enum(TEMPLATES),
+  template: z.string(),
+  keyStatement: IamStatement.optional(),
+});
+
+export const toMemberPolicyJson = (policy: MemberPolicy): Json<typeof MemberPolicyJson> => ({
+  network: policy.network,
+  member: policy.member,
+  bucket: policy.bucket ?? null,
+  prefix: policy.prefix,
+  role: policy.role ?? null,
+  for: policy.kind,
+  template: policy.template.join('\n'),
+  ...(policy.keyStatement && { keyStatement: policy.keyStatement }),
+});

@@ -1,0 +1,157 @@
+import type { Config } from '../../../config/schema.ts';
+import type { Statement } from '../../../core/members/bucket-policy.ts';
+import { MemberId } from '../../../core/members/members.ts';
+import {
+  buildDeliveryRoleArn,
+  buildMemberKeyStatement,
+  buildNonAwsUserPolicy,
+  type MemberAccess,
+} from '../../../core/members/policy.ts';
+import {
+  type AwsLocation,
+  getMemberBucketName,
+  type MemberBucketSpec,
+  parseAccountRegionalName,
+  parseKeyLocation,
+} from '../../../core/members/template.ts';
+import { getMemberPrefix } from '../../../core/names.ts';
+import { readMember } from '../../../vault/members/members.ts';
+import type { Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { getOperatorPartition } from '../open-destination.ts';
+import { assertUsableSpec, type BucketOptions, buildBucketSpec } from './bucket-spec.ts';
+import { formatJsonLines, formatMemberTemplate, type TemplateKind } from './templates.ts';
+
+export interface PolicyRequest extends BucketOptions {
+  readonly kind: TemplateKind;
+  /** Default: the only member in the config. */
+  readonly member?: string;
+  /** The address of an S3 server other than AWS. */
+  readonly endpoint?: string;
+}
+
+export interface MemberPolicy {
+  readonly network: string;
+  readonly member: string;
+  /** Undefined if the template chooses the name. */
+  readonly bucket: string | undefined;
+  readonly prefix: string;
+  /** The ARN of the delivery role. Undefined on a server other than AWS. */
+  readonly role: string | undefined;
+  readonly kind: TemplateKind;
+  readonly template: readonly string[];
+  /** The statement that the policy of an existing KMS key needs. */
+  readonly keyStatement?: Statement;
+}
+
+/**
+ * Builds the template or policy for a member's bucket. Changes nothing. Reads the vault only if it is outside AWS,
+ * because its registry may have the member's bucket on another S3 server.
+ */
+export async function buildMemberPolicy(ctx: Context, request: PolicyRequest): Promise<MemberPolicy> {
+  const { config } = ctx;
+  const { id, bucket, account, region } = selectMember(config, request.member);
+  const nonAws = await findNonAwsBucket(ctx, id, request);
+  if (nonAws !== undefined) return buildNonAwsPolicy(ctx, id, nonAws.bucket, request);
+  if (config.members?.some((each) => each.id === id) !== true) warn(ctx, `the configuration has no member ${id} yet`);
+  const spec = buildBucketSpec(config, id, bucket, request);
+  const location = account === undefined ? undefined : findLocation(account, region, spec);
+  assertUsableSpec(spec, location, request.kind);
+  const partition = getOperatorPartition(config);
+  // An account-regional name contains the account and the Region.
+  const stackLocation = location ?? parseAccountRegionalName(spec.bucket ?? '');
+  const template = formatMemberTemplate(request.kind, spec, stackLocation, partition);
+  const keyStatement = buildExistingKeyStatement(spec, location, partition);
+  if (keyStatement)
+    warn(ctx, `the policy of the key ${spec.key} needs this statement: ${JSON.stringify(keyStatement)}`);
+  const { network, member } = spec;
+  return {
+    network,
+    member,
+    bucket: spec.bucket,
+    prefix: getMemberPrefix(network, member),
+    role: buildDeliveryRoleArn({ ...spec, partition }),
+    kind: request.kind,
+    template,
+    ...(keyStatement && { keyStatement }),
+  };
+}
+
+const warn = (ctx: Context, message: string): void => ctx.report({ type: 'warning', message });
+
+/** The member's bucket on an S3 server other than AWS, from the request or the registry. */
+async function findNonAwsBucket(
+  { config, openVault }: Context,
+  id: string,
+  { endpoint, bucket }: PolicyRequest,
+): Promise<{ readonly bucket: string | undefined } | undefined> {
+  const isOnAws = config.vault.s3 !== undefined && config.vault.s3.endpoint === undefined;
+  if (isOnAws || !MemberId.safeParse(id).success) return endpoint === undefined ? undefined : { bucket };
+  const found = (await readMember(await openVault(), id))?.value.destination;
+  const registered = found?.kind === 'bucket' && found.endpoint !== undefined ? found.bucket : undefined;
+  return endpoint === undefined && registered === undefined ? undefined : { bucket: bucket ?? registered };
+}
+
+function buildNonAwsPolicy(
+  ctx: Context,
+  member: string,
+  bucket: string | undefined,
+  { kind, grantReads }: PolicyRequest,
+): MemberPolicy {
+  const { network } = ctx.config;
+  if (kind !== 'json') {
+    throw new UsageError(
+      `--for ${kind} works only on AWS, and the bucket of ${member} is on another server`,
+      'Use --for json.',
+    );
+  }
+  if (bucket === undefined) throw new UsageError('the bucket’s name is unknown', 'Give it with --bucket.');
+  const policy = buildNonAwsUserPolicy({ network, member, bucket, reads: grantReads });
+  warn(ctx, 'Attach it to the user whose keys the deliveries use. It works on servers with the same policies as AWS.');
+  warn(ctx, `It cannot prevent overwriting: turn on versioning in ${bucket}, so that old versions are kept.`);
+  const prefix = getMemberPrefix(network, member);
+  return { network, member, bucket, prefix, role: undefined, kind, template: formatJsonLines(policy) };
+}
+
+interface SelectedMember {
+  readonly id: string;
+  readonly bucket?: string | undefined;
+  /** Undefined if the configuration does not have the member. */
+  readonly account?: string;
+  /** Undefined if the member registers its bucket itself. */
+  readonly region?: string | undefined;
+}
+
+function selectMember({ members = [] }: Config, wanted: string | undefined): SelectedMember {
+  const ids = members.map(({ id }) => id);
+  const [only, ...others] = ids;
+  const id = wanted ?? (others.length === 0 ? only : undefined);
+  if (id === undefined) {
+    const remedy = `Name one with --member${ids.length === 0 ? ' ID' : `: ${ids.join(', ')}`}.`;
+    throw new UsageError(`the configuration has ${ids.length} members`, remedy);
+  }
+  const found = members.find((member) => member.id === id);
+  if (found === undefined) return { id };
+  if ('folder' in found) {
+    throw new UsageError(
+      `the member ${id} has a folder, not a bucket`,
+      'A folder needs no policy: give us permission to write into it.',
+    );
+  }
+  const { bucket, account, region } = found;
+  return { id, bucket, account, region };
+}
+
+/** The member's account and Region. If the config has no Region, it may be in the name of the bucket or key. */
+function findLocation(account: string, given: string | undefined, { bucket = '', key = '' }: MemberBucketSpec) {
+  const region = given ?? (parseAccountRegionalName(bucket) ?? parseKeyLocation(key))?.region;
+  return region === undefined ? undefined : { account, region };
+}
+
+/** The statement for an existing key, because a template does not change its policy. */
+function buildExistingKeyStatement(spec: MemberBucketSpec, location: AwsLocation | undefined, partition: string) {
+  const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
+  if (at === undefined) return undefined;
+  const access: MemberAccess = { ...spec, bucket: getMemberBucketName(spec, location ?? at), partition };
+  return buildMemberKeyStatement(access, at.region);
+}

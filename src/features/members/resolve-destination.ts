@@ -1,0 +1,95 @@
+import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
+import { MemberId } from '../../core/members/members.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
+import { getRegionPartition } from '../../core/partitions.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { getOperatorPartition } from './open-destination.ts';
+
+/** A folder, or the fields of a bucket. The member's entry in the config supplies what is absent. */
+export interface DestinationOptions {
+  /** A relative path starts at the config's folder. */
+  readonly folder?: string;
+  readonly bucket?: string;
+  readonly region?: string;
+  readonly account?: string;
+  readonly kmsKey?: string;
+  readonly endpoint?: string;
+}
+
+/** Builds and validates a member's destination from the options and the config. Throws `UsageError`. */
+export function resolveDestination(loaded: LoadedConfig, id: string, options: DestinationOptions): MemberDestination {
+  const { config, path } = loaded;
+  if (!MemberId.safeParse(id).success) {
+    throw new UsageError(
+      `"${id}" is not a valid name for a member`,
+      'Use at most 40 lower-case letters, digits and hyphens.',
+    );
+  }
+  const bucketFields = ['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const;
+  const other = bucketFields.find((field) => options[field] !== undefined);
+  if (options.folder !== undefined && other !== undefined) {
+    const flag = other === 'kmsKey' ? 'kms-key' : other;
+    const remedy = 'Give either the folder, or the options of a bucket.';
+    throw new UsageError(`--folder and --${flag} are given together`, remedy);
+  }
+  if (options.folder === '') throw new UsageError('--folder is empty', 'Name the folder for the files.');
+  if (options.endpoint !== undefined) assertValidEndpoint(options.endpoint);
+  const listed = config.members?.find((each) => each.id === id);
+  const { folder, bucket, region, account, kmsKey, endpoint } = { ...listed, ...options };
+  const folderPath = options.bucket === undefined ? (options.folder ?? folder) : undefined;
+  if (folderPath !== undefined) return { kind: 'folder', path: path(folderPath) };
+  if (bucket === undefined || region === undefined || account === undefined) {
+    throw new UsageError(
+      `${id} has no destination`,
+      'Give --folder, or --bucket with --region and --account, or list the member in the configuration.',
+    );
+  }
+  if (listed !== undefined && 'account' in listed && listed.account !== account) {
+    throw new UsageError(
+      `${id} has account ${listed.account} in the configuration, not ${account}`,
+      'Correct one of them: files go only to the account in the configuration.',
+    );
+  }
+  const candidate = {
+    kind: 'bucket',
+    bucket,
+    region,
+    account,
+    ...(kmsKey && { kmsKey }),
+    ...(endpoint && { endpoint }),
+  };
+  const { data, error } = MemberDestination.safeParse(candidate);
+  if (data?.kind === 'bucket') assertUsableBucket(loaded, data);
+  if (data !== undefined) return data;
+  const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
+  throw new UsageError(`${id} cannot have this bucket: ${issues}`, 'Correct it.');
+}
+
+/** Throws `UsageError` for a vault's own bucket, and for one in another AWS partition. The API refuses both, too. */
+function assertUsableBucket(
+  { config, secrets: { env } }: LoadedConfig,
+  { bucket, region, endpoint }: BucketDestination,
+): void {
+  const resolveServer = (given: string | undefined): string =>
+    normalizeServerUrl(given ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
+  for (const { s3 } of [config.vault, config.secondVault ?? {}]) {
+    if (s3?.bucket !== bucket || resolveServer(s3.endpoint) !== resolveServer(endpoint)) continue;
+    throw new UsageError(`${bucket} is a vault's own bucket`, 'Name a bucket that belongs to the member.');
+  }
+  const partition = getOperatorPartition(config);
+  if (endpoint !== undefined || getRegionPartition(region) === partition) return;
+  const message = `${region} is in another partition of AWS, which deliveries cannot reach`;
+  throw new UsageError(message, `Name a bucket in a Region of the partition \`${partition}\`.`);
+}
+
+/** Throws `UsageError` unless this is a bare origin: a password in the URL would be stored in the registry. */
+function assertValidEndpoint(endpoint: string): void {
+  const url = URL.parse(endpoint);
+  const isServer = url !== null && /^https?:$/.test(url.protocol) && `${url.origin}/` === url.href;
+  if (isServer) return;
+  throw new UsageError(
+    '--endpoint is not the address of a server: http or https, without user, password and path',
+    'Write it like https://s3.example.com:9000.',
+  );
+}

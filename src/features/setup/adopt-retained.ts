@@ -1,0 +1,144 @@
+import { writeFile } from 'node:fs/promises';
+import type { NodeClients, RetainedResources, RetainedSecondVault, RetainedSecrets } from '../../aws/retained.ts';
+import { getRegionForNames } from '../../config/named-region.ts';
+import type { Config } from '../../config/schema.ts';
+import { getSecondStackName, getSecondVaultKeyAlias } from '../../core/deployed-names.ts';
+import { defineError } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readVaultFormat } from '../../vault/format.ts';
+import type { Context } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
+import { withRetained } from './deployed-config.ts';
+import type { AdoptedResourcesJson, RetainedJson } from './json.ts';
+
+/** The config does not say which vault and keys the earlier deployment had. */
+const NothingRetained = defineError('NothingRetained', 'usage');
+
+export interface AdoptedResources {
+  /** The config's absolute path. */
+  readonly file: string;
+  /** The new value of `aws.retained`. */
+  readonly retained: Json<typeof RetainedJson>;
+  /** False if the config had this value already. */
+  readonly isChanged: boolean;
+  /** What was found in the first account. Undefined if the credentials belong to the second vault's account. */
+  readonly first: FirstAccountResources | undefined;
+  readonly second: RetainedSecondVault | undefined;
+  /** Whether the deployment will create signing and encryption keys, because the old ones are in another Region. */
+  readonly needsNewKeys: boolean;
+}
+
+type FirstAccountResources = RetainedSecrets & Partial<Pick<RetainedResources, 'bucket'>>;
+
+/** Writes the secrets and vaults that outlived their stacks into the config, so that `cdk deploy` reuses them. */
+export async function adoptRetainedResources(ctx: Context): Promise<AdoptedResources> {
+  const { config, configText: text } = ctx;
+  const { aws } = config;
+  if (aws === undefined) {
+    throw new NothingRetained(`${ctx.configFile} has no \`aws\``, 'Write it as it was for the earlier deployment.');
+  }
+  const { mayBeFirstAccount, second } = await discoverSecondVault(config);
+  const first = mayBeFirstAccount ? await discoverFirstAccount(ctx, aws.region) : undefined;
+  const { retained: before } = aws;
+  // A retained vault comes with all of its keys, so earlier entries are dropped.
+  const keys = first?.bucket === undefined ? { ...before?.keys, ...first?.keys } : first.keys;
+  const retained = { ...before, ...first, keys, ...(second && { second }) };
+  const changed = withRetained(text, retained);
+  const file = ctx.resolvePath(ctx.configFile);
+  if (changed !== text) await writeFile(file, changed);
+  const needsNewKeys = first?.bucket !== undefined && !('signing' in first.keys);
+  return { file, retained, isChanged: changed !== text, first, second, needsNewKeys };
+}
+
+/** Finds retained resources in the first account. While the first stack exists, it owns the vault and the keys. */
+async function discoverFirstAccount(ctx: Context, region: string): Promise<FirstAccountResources> {
+  const { network } = ctx.config;
+  const { findRetainedSecrets, isDeployed, openNodeClients } = await import('../../aws/retained.ts');
+  const clients = openNodeClients(region);
+  const hasStack = await isDeployed(clients, network);
+  return hasStack ? findRetainedSecrets(clients, network) : discoverVault(ctx, clients);
+}
+
+/** Finds the vault, keys and secrets of a network whose stacks were deleted. */
+async function discoverVault(ctx: Context, clients: NodeClients): Promise<RetainedResources> {
+  const { network, aws, vault, secondVault, signing, encryption } = ctx.config;
+  const backups = encryption === 'none' ? undefined : encryption.kms;
+  if (vault.s3 === undefined || signing.kms === undefined || backups === undefined) {
+    throw new NothingRetained(
+      `${ctx.configFile} does not name the vault and the keys of an earlier deployment`,
+      'Write `vault`, `signing` and `encryption` as the outputs of that stack had them. docs/keys.md says how to find the keys.',
+    );
+  }
+  if (secondVault?.s3?.bucket === vault.s3.bucket) {
+    throw new NothingRetained(
+      `\`vault\` and \`secondVault\` are the same bucket, ${vault.s3.bucket}`,
+      'Remove `secondVault`, or name another bucket there.',
+    );
+  }
+  assertNetworkPrefix(vault.s3, network);
+  await assertVaultNetwork(await ctx.openVault(), network);
+  const { resolveKeyArn } = await import('../../aws/key-states.ts');
+  const { discoverRetainedResources } = await import('../../aws/retained.ts');
+  const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
+  const areKeysLost = [signing.kms, backups].every((key) => isInOtherRegion(key, aws?.region));
+  const resources = await discoverRetainedResources(clients, address, {
+    network,
+    ...(!areKeysLost && { signing: signing.kms, backups }),
+  });
+  if (resources.keys.vault !== (await resolveKeyArn(clients.kms, getSecondVaultKeyAlias(network)))) return resources;
+  throw new NothingRetained(
+    `the bucket ${resources.bucket} still belongs to the stack ${getSecondStackName(network)}, and two stacks cannot have it`,
+    'Delete that stack first: bucket, key and copies stay. docs/region-lost.md has the commands.',
+  );
+}
+
+/** A stack can only use a vault whose prefix is the network's name. */
+function assertNetworkPrefix({ bucket, prefix = '' }: NonNullable<Config['vault']['s3']>, network: string): void {
+  const folder = prefix.replace(/\/$/, '');
+  if (folder === network) return;
+  const from = `s3://${bucket}/${folder === '' ? '' : `${folder}/`}`;
+  throw new NothingRetained(
+    `the vault is in ${from}, and a stack can only use s3://${bucket}/${network}/`,
+    `Copy it: \`aws s3 sync ${from} s3://${bucket}/${network}/ --exclude '${network}/*'\`. Then write \`prefix: ${network}\` into \`vault\`.`,
+  );
+}
+
+/** Stacks cannot use a key of another Region. After the loss of the first Region, they create new keys. */
+function isInOtherRegion(key: string, region: string | undefined): boolean {
+  const [, , , keyRegion] = key.split(':');
+  return keyRegion !== undefined && keyRegion !== region;
+}
+
+/** Finds the second vault, if the credentials belong to its account. They may belong to the first account, too. */
+async function discoverSecondVault(
+  config: Config,
+): Promise<{ mayBeFirstAccount: boolean; second?: RetainedSecondVault }> {
+  const { network, aws, secondVault } = config;
+  const { s3 } = secondVault ?? {};
+  const { account, region } = s3 ?? {};
+  if (s3 === undefined || account === undefined || region === undefined || s3.endpoint !== undefined)
+    return { mayBeFirstAccount: true };
+  const { discoverRetainedSecondVault, fetchCallerAccount } = await import('../../aws/retained.ts');
+  const mayBeFirstAccount = account === aws?.account;
+  if (!mayBeFirstAccount && (await fetchCallerAccount(region)) !== account) return { mayBeFirstAccount: true };
+  const second = await discoverRetainedSecondVault(
+    region,
+    s3,
+    getSecondVaultKeyAlias(network, getRegionForNames(config)),
+  );
+  return { mayBeFirstAccount, ...(second && { second }) };
+}
+
+async function assertVaultNetwork(vault: Vault, network: string): Promise<void> {
+  const format = await readVaultFormat(vault);
+  if (format?.network === network) return;
+  throw new NothingRetained(
+    `${vault.url} ${format === undefined ? 'is empty' : `belongs to network ${format.network}, not ${network}`}`,
+    'Correct `vault` in the config.',
+  );
+}
+
+export const toAdoptedResourcesJson = ({ file, retained }: AdoptedResources): Json<typeof AdoptedResourcesJson> => ({
+  file,
+  retained,
+});

@@ -1,0 +1,61 @@
+import { writeFile } from 'node:fs/promises';
+import { ConfigMissing } from '../../config/missing.ts';
+import { readTextFile } from '../../io/text-file.ts';
+import type { BaseContext } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
+import {
+  type DeployedParts,
+  findDeployedParts,
+  findNetworkName,
+  OutputsMissing,
+  withParts,
+} from './deployed-config.ts';
+import type { StackOutputsJson } from './json.ts';
+
+export interface StackOutputsRequest {
+  /** The config to change. It may still be incomplete. */
+  readonly configFile: string;
+  /** The file that `cdk deploy --outputs-file` has written. */
+  readonly outputs: string;
+}
+
+export interface ImportedOutputs {
+  /** The config's absolute path. */
+  readonly file: string;
+  readonly parts: DeployedParts;
+  /** False if the config had these values already. */
+  readonly isChanged: boolean;
+}
+
+/** Writes the vault and keys of a deployed stack into a config. */
+export async function importStackOutputs(
+  ctx: BaseContext,
+  { configFile, outputs }: StackOutputsRequest,
+): Promise<ImportedOutputs> {
+  const file = ctx.resolvePath(configFile);
+  const text = await readTextFile(file).catch((cause: unknown) => {
+    throw new ConfigMissing(`the configuration ${file} cannot be read`, 'Name it with --config FILE.', { cause });
+  });
+  const outputsText = await readTextFile(ctx.resolvePath(outputs)).catch((cause: unknown) => {
+    const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
+    throw new OutputsMissing(`the outputs ${outputs} cannot be read`, remedy, { cause });
+  });
+  const parts = findDeployedParts(parseJson(outputsText), findNetworkName(text));
+  const changed = withParts(text, parts);
+  if (changed !== text) await writeFile(file, changed);
+  return { file, parts, isChanged: changed !== text };
+}
+
+export const toStackOutputsJson = ({ file, parts }: ImportedOutputs): Json<typeof StackOutputsJson> => ({
+  file,
+  ...parts,
+});
+
+/** Undefined if it is not JSON. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,46 @@
+import { fetchPostgres, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { formatBytes } from '../shared/format.ts';
+import type { Json } from '../shared/json.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import type { PostgresInstallJson } from './json.ts';
+
+/** The first major version that conda-forge builds with ICU. */
+export const FIRST_WITH_ICU = 17;
+
+export interface PostgresInstallRequest {
+  /** Major versions, such as `16`. */
+  readonly versions: readonly string[];
+}
+
+export interface PostgresInstall extends Json<typeof PostgresInstallJson> {
+  readonly hasServerWithoutIcu: boolean;
+}
+
+/** Downloads PostgreSQL servers and client programs into the user's cache. Validates all versions first. */
+export async function installPostgres(
+  ctx: BaseContext,
+  { versions }: PostgresInstallRequest,
+): Promise<PostgresInstall> {
+  const installed = [];
+  for (const release of versions.map((version) => selectPostgresRelease(parseMajorVersion(version)))) {
+    const { version, packages } = release;
+    const size = formatBytes(packages.reduce((sum, each) => sum + each.bytes, 0));
+    ctx.report({ type: 'progress', message: `PostgreSQL ${version}: ${size} from conda-forge, unless it is cached` });
+    const { folder, kept } = await fetchPostgres(release, { environment: ctx.childEnv, signal: ctx.signal });
+    installed.push({ part: 'server', version, folder, kept } as const);
+  }
+  return { installed, hasServerWithoutIcu: versions.some((version) => Number(version) < FIRST_WITH_ICU) };
+}
+
+export const toPostgresInstallJson = ({ installed }: PostgresInstall): Json<typeof PostgresInstallJson> => ({
+  installed,
+});
+
+function parseMajorVersion(version: string): number {
+  if (/^\d+$/.test(version)) return Number(version);
+  throw new UsageError(
+    `${version} is not a major version of PostgreSQL`,
+    'Write it as in `ledgerhold postgres install 16`.',
+  );
+}

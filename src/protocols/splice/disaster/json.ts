@@ -1,0 +1,55 @@
+import * as z from 'zod';
+import { SnapshotRecord } from './records.ts';
+
+const Lines = z.array(z.string());
+const Steps = z.array(z.object({ title: z.string(), lines: Lines }));
+const KeyStorage = z.enum(['plaintext', 'kms']);
+
+export const RecoverJson = z.object({
+  node: z.string(),
+  /** Null if the identities came from a file. */
+  set: z.string().nullable(),
+  /** The id of the old participant. */
+  from: z.string(),
+  participant: z.string(),
+  partyHint: z.string(),
+  partyHintSource: z.string(),
+  file: z.string(),
+  keys: KeyStorage,
+  /** The participant ids of earlier recoveries. */
+  usedBefore: Lines,
+  steps: Steps,
+});
+
+export const DeriveIdentitiesJson = z.object({
+  node: z.string(),
+  from: z.string(),
+  participant: z.string(),
+  keys: KeyStorage,
+  kmsKeys: Lines,
+  file: z.string(),
+});
+
+export const RollForwardJson = z.object({
+  node: z.string(),
+  version: z.string().nullable(),
+  synchronizer: z.string().nullable(),
+  successor: z.string().nullable(),
+  serial: z.string(),
+  caughtUp: z.enum(['yes', 'no', 'unknown']),
+  newestEvent: z.string().nullable(),
+  steps: Steps,
+});
+
+export const DataSnapshotJson = SnapshotRecord.extend({ users: z.int(), packages: z.int() });
+
+export const PlaceSnapshotJson = z.object({
+  ...SnapshotRecord.pick({ node: true, confirmed: true, stateOf: true, takenAt: true }).shape,
+  ...SnapshotRecord.pick({ participant: true, migrationId: true, health: true }).shape,
+  file: z.string(),
+  /** The path at which the validator app expects the file. */
+  place: z.string(),
+  steps: Steps,
+});
+
+export const RemoveSnapshotJson = z.object({ node: z.string(), confirmed: z.string(), removed: Lines, remains: Lines });

@@ -1,0 +1,112 @@
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { addMember } from '../../../src/features/members/add.ts';
+import { checkMembers } from '../../../src/features/members/check.ts';
+import { deliverToMembers } from '../../../src/features/members/deliver.ts';
+import * as json from '../../../src/features/members/json.ts';
+import { listMembers } from '../../../src/features/members/list.ts';
+import { MemberPolicyJson, toMemberPolicyJson } from '../../../src/features/members/policy/json.ts';
+import { buildMemberPolicy } from '../../../src/features/members/policy/policy.ts';
+import { exportReceipts } from '../../../src/features/members/receipts.ts';
+import { resumeMember } from '../../../src/features/members/resume.ts';
+import { changeMemberSettings, removeMember, suspendMember } from '../../../src/features/members/update.ts';
+import { openSigner } from '../../../src/features/shared/config.ts';
+import type { Context, ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { ToyHistory } from '../../support/members/toy-deliveries.ts';
+
+const CONFIG = `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - { name: bank-users, protocol: canton-users, ledgerApi: 'http://127.0.0.1:7575' }
+members:
+  - { id: bank-a, folder: ./bank-a }
+  - { id: bank-b, folder: ./bank-b }
+`;
+const member = 'bank-a';
+
+let cwd: string;
+let ctx: Context;
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-members-'));
+  await mkdir(join(cwd, member));
+  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
+  ctx = await loadTestContext({ cwd });
+});
+afterEach(() => rm(cwd, { recursive: true }));
+
+async function addMemberWithBacklog(): Promise<void> {
+  await addMember(ctx, { member, deliver: true });
+  await new ToyHistory(await ctx.openVault(), await openSigner(ctx), 'consortium').seal(Buffer.from('a file'));
+}
+
+test('a new member is checked, and recorded under the name of the actor', async () => {
+  const added = await addMember(ctx, { member, chainFiles: false });
+  expect(added).toMatchObject({
+    status: 'CHECKED',
+    member: { by: `tester@${hostname()}`, chainFiles: false, destination: { path: join(cwd, member) } },
+  });
+  assertMatchesSchema(json.MemberResultJson, json.toMemberResultJson(added));
+});
+
+test('a delivery ends the lag of a member, and leaves receipts', async () => {
+  await addMemberWithBacklog();
+  const before = await listMembers(ctx);
+  expect(before).toMatchObject({ status: 'MEMBERS', unregistered: ['bank-b'] });
+  expect(before.members[0]?.status.chains).toMatchObject([{ node: 'consortium', manifests: 1 }]);
+  assertMatchesSchema(json.MemberListJson, json.toMemberListJson(before));
+
+  const delivery = await deliverToMembers(ctx, {});
+  expect(delivery).toMatchObject({ status: 'DELIVERED', ends: [{ member, outcome: 'whole', totals: { files: 1 } }] });
+  assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
+  expect((await listMembers(ctx)).members[0]?.status.chains).toMatchObject([{ manifests: 0 }]);
+
+  const receipts = await exportReceipts(ctx, { member, folder: 'receipts' });
+  expect(receipts.objects).toBeGreaterThan(0);
+  expect(await readdir(join(cwd, 'receipts'))).toHaveLength(2 * receipts.receipts.length);
+  assertMatchesSchema(json.MemberReceiptsJson, json.toMemberReceiptsJson(receipts));
+});
+
+test('a missing folder fails the delivery and the check', async () => {
+  await addMemberWithBacklog();
+  await rename(join(cwd, member), join(cwd, 'unmounted'));
+  const delivery = await deliverToMembers(ctx, { member });
+  expect(delivery.status).toBe('MEMBER_SUSPENDED');
+  assertMatchesSchema(json.DeliverJson, json.toDeliverJson(delivery));
+  const checks = await checkMembers(ctx, {});
+  expect(checks).toMatchObject({ status: 'CHECK_FAILED', checked: [{ member }], started: [], unchecked: [] });
+  assertMatchesSchema(json.MemberChecksJson, json.toMemberChecksJson(checks));
+});
+
+test('a member is paused, suspended, resumed and removed', async () => {
+  await addMemberWithBacklog();
+  const paused = await changeMemberSettings(ctx, { member, target: false, chains: ['consortium'] });
+  expect(paused.member).toMatchObject({ environmentBackupTarget: false, chains: ['consortium'] });
+  expect((await deliverToMembers(ctx, {})).status).toBe('NOBODY_TO_DELIVER_TO');
+  await expect(suspendMember(ctx, { member, reason: 'two\nlines' })).rejects.toThrow('several lines');
+  const suspended = await suspendMember(ctx, { member, reason: 'audit' });
+  expect(suspended).toMatchObject({ status: 'SUSPENDED', member: { fault: { message: 'audit' } } });
+  assertMatchesSchema(json.MemberResultJson, json.toMemberResultJson(suspended));
+  expect((await resumeMember(ctx, { member })).status).toBe('ACTIVE');
+  expect((await removeMember(ctx, { member })).status).toBe('LEFT');
+});
+
+test('the policy for a bucket with an existing key comes with a statement for that key', async () => {
+  const vault = "{ s3: { bucket: acme-vault, region: eu-central-1, account: '111111111111' } }";
+  await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG.replace('{ folder: ./vault }', vault));
+  const events: ProgressEvent[] = [];
+  const kms = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd-12ab-34cd-56ef-1234567890ab';
+  const request = { kind: 'json', member: 'bank-c', bucket: 'bank-c-files', kms } as const;
+  const policy = await buildMemberPolicy(await loadTestContext({ cwd, events }), request);
+  expect(policy).toMatchObject({ prefix: 'ledgerhold/acme/bank-c/', keyStatement: { Sid: 'DeliveryThroughS3' } });
+  expect(policy.template.join('\n')).toContain('arn:aws:s3:::bank-c-files');
+  expect(events.map(({ type }) => type)).toEqual(['warning', 'warning']);
+  assertMatchesSchema(MemberPolicyJson, toMemberPolicyJson(policy));
+});

@@ -1,0 +1,95 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../src/features/restore/approve.ts';
+import {
+  awaitDeduplication,
+  DeduplicationJson,
+  type DedupWait,
+  toDeduplicationJson,
+} from '../../../src/features/restore/await-dedup.ts';
+import { ResumedBackupsJson, resumeBackups, toResumedBackupsJson } from '../../../src/features/restore/resume.ts';
+import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '../../../src/features/restore/users.ts';
+import type { Context } from '../../../src/features/shared/context.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { addUser, emptyParticipant, type LedgerApiStandIn, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+
+let cwd: string;
+let ctx: Context;
+let participant: LedgerApiStandIn;
+
+/** Backs up the users of a participant, and plans their restore. */
+beforeAll(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-follow-up-'));
+  participant = await startLedgerApi(emptyParticipant());
+  addUser(participant.state, 'alice', []);
+  await createKeyFile(join(cwd, 'signing-key.pem'));
+  await writeFile(
+    join(cwd, 'ledgerhold.yaml'),
+    `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - { name: bank-users, protocol: canton-users, ledgerApi: '${participant.origin}' }
+`,
+  );
+  expect(await runCli(['backup'], { cwd })).toMatchObject({ exit: 0 });
+  expect(await runCli(['restore', 'plan', '--out', 'plan.json'], { cwd })).toMatchObject({ exit: 0 });
+  ctx = await loadTestContext({ cwd });
+});
+afterAll(async () => {
+  await participant[Symbol.asyncDispose]();
+  await rm(cwd, { recursive: true });
+});
+
+test('an approval names the actor and the reason', async () => {
+  const result = await approveRestore(ctx, {
+    plan: await readPlanToApprove(ctx, 'plan.json'),
+    because: 'disk failure',
+  });
+  expect(result.approval).toMatchObject({
+    act: 'approved',
+    user: 'tester',
+    by: expect.stringMatching(/^tester on .*disk failure/),
+  });
+  assertMatchesSchema(ApprovalJson, result);
+});
+
+test('resuming changes nothing if no restore blocks the backups', async () => {
+  const result = await resumeBackups(ctx, {});
+  expect(result).toEqual({ status: 'RESUMED', node: 'bank-users', ended: null, reused: [], replaced: [] });
+  assertMatchesSchema(ResumedBackupsJson, toResumedBackupsJson(result));
+});
+
+test('a missing user is listed by a dry run, and created by a real one', async () => {
+  participant.state.users.delete('alice');
+  const preview = await restoreUsers(ctx, { dryRun: true });
+  expect(preview).toMatchObject({ status: 'PREVIEWED', created: [], missing: { users: [{ user: { id: 'alice' } }] } });
+  assertMatchesSchema(RestoredUsersJson, toRestoredUsersJson(preview));
+  expect(await restoreUsers(ctx, {})).toMatchObject({ status: 'USERS_RESTORED', set: 'bank-users/1' });
+  expect(participant.state.users.has('alice')).toBe(true);
+});
+
+test('deduplication is pending until the synchronizer has passed the stop plus the tolerance', async () => {
+  const { state } = participant;
+  state.times = [{ synchronizerId: state.synchronizers[0]?.synchronizerId ?? '', recordTime: '2020-01-01T08:01:30Z' }];
+  const stopped = '2020-01-01T08:00:00Z';
+  const result = await awaitDeduplication(ctx, { stopped });
+  expect(result).toMatchObject({ stoppedBy: '2020-01-01T08:00:00.000Z', notConnected: [] });
+  assertMatchesSchema(DeduplicationJson, toDeduplicationJson(result));
+
+  const abort = new AbortController();
+  const pending: DedupWait[] = [];
+  const onPending = (waits: readonly DedupWait[]) => {
+    pending.push(...waits);
+    abort.abort();
+  };
+  const waiting = awaitDeduplication({ ...ctx, signal: abort.signal }, { stopped, tolerance: '2 minutes', onPending });
+  await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
+  expect(pending).toMatchObject([{ progress: [{ isOver: false }] }]);
+});

@@ -1,0 +1,45 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { runLedgerCommand } from '../../../src/features/restore/ledger-command.ts';
+import { SyncStandbyJson } from '../../../src/protocols/multichain/fence/json.ts';
+import { getSetLedger } from '../../../src/protocols/registry.ts';
+import { makeNetwork } from '../../fakes/multichain/network.ts';
+import { startNode } from '../../fakes/multichain/node.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { startOwner } from '../../support/multichain.ts';
+import '../../support/no-pauses.ts';
+
+let cwd: string;
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-ledger-command-'));
+});
+afterEach(() => rm(cwd, { recursive: true }));
+
+test('a ledger’s own command runs for the only node of its protocol', async () => {
+  const password = 'rpc-password';
+  const auth = 'auth: { password: { env: RPC_PASSWORD } }';
+  const network = makeNetwork(12);
+  await using master = await startOwner(network, { password });
+  await using standby = await startNode({ chain: network.chain, password });
+  await writeFile(
+    join(cwd, 'ledgerhold.yaml'),
+    `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - { name: master, protocol: multichain, blockchain: chain-1, rpc: '${master.origin}', ${auth}, standby: { rpc: '${standby.origin}', ${auth} } }
+`,
+  );
+  const ctx = await loadTestContext({ cwd, env: { RPC_PASSWORD: password } });
+  const command = getSetLedger('multichain').verbs!.find(({ name }) => name === 'sync-standby')!;
+  const result = await runLedgerCommand(ctx, { ledger: 'multichain', command, options: {} });
+  expect(result).toMatchObject({ code: 'IN_SYNC', nouns: { node: 'master' } });
+  assertMatchesSchema(SyncStandbyJson, result.nouns);
+  await expect(runLedgerCommand(ctx, { ledger: 'splice', command, options: {} })).rejects.toMatchObject({
+    name: 'UnknownNode',
+  });
+});
