@@ -118,6 +118,6 @@ test('the records of a node can be read from the vault that it was shipped to', 
   assertMatchesSchema(json.ShipJson, json.toShipJson(shipped));
   const records = await exportRecords(ctx, { ...source, identity: 'identity.txt', to: 'records.db' });
   expect(records).toMatchObject({ file: join(cwd, 'records.db'), version: VERSION });
-  expect(records.tables).toContain('channels');
+  expect(records.tables).toContain('old_channels');
   assertMatchesSchema(json.RecordsJson, records);
 });

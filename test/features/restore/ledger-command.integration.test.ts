@@ -24,6 +24,7 @@ test('a ledger’s own command runs for the only node of its protocol', async ()
   const network = makeNetwork(12);
   await using master = await startOwner(network, { password });
   await using standby = await startNode({ chain: network.chain, password });
+  standby.answer('pause', 'mining');
   await writeFile(
     join(cwd, 'ledgerhold.yaml'),
     `network: acme

@@ -26,7 +26,7 @@ export interface ExportedRecords {
   readonly version: number;
   /** When that version was shipped. */
   readonly at: string;
-  /** The tables that have rows. */
+  /** The new names of the tables that have rows. */
   readonly tables: readonly string[];
 }
 

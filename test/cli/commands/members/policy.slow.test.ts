@@ -411,6 +411,6 @@ test('for a bucket on another S3 server: what its user may do there, and what it
       },
     ],
   });
-  expect(stderr).toContain('turn on versions in ledger');
+  expect(stderr).toContain('turn on versioning in ledger');
   expect((await cli('--for', 'terraform', ...there)).exit).toBe(2);
 });
