@@ -3,11 +3,11 @@ import { createS3Destination } from '../src/aws/members/s3-destination.ts';
 import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
 import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
-import { getMemberPrefix, Instant, NetworkName } from '../src/core/names.ts';
-import { deliver } from '../src/vault/members/deliver.ts';
+import { getMemberPrefix, NetworkName, toInstant } from '../src/core/names.ts';
 import { readMembers, updateMember } from '../src/vault/members/members.ts';
 import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
 import { OWNER } from '../test/fakes/aws/s3-memory.ts';
+import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
 
@@ -132,7 +132,7 @@ async function countDeliveryCalls(
     const destination = { kind: 'bucket', region: clientOptions.region, account: OWNER } as const;
     for (let n = 0; n < members; n++) {
       const member = MemberId.parse(`bank-${n}`);
-      const report = { at: Instant.parse(clock.now().toISOString()), faults: [] };
+      const report = { at: toInstant(clock.now()), faults: [] };
       await updateMember(registry, member, { what: 'register', destination: { ...destination, bucket: member } });
       await updateMember(registry, member, { what: 'check', report });
       await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
@@ -143,7 +143,9 @@ async function countDeliveryCalls(
     let objects = 0;
     const began = performance.now();
     for (const member of all) {
-      const [end] = await deliver({ ...registry, signal: AbortSignal.any([]) }, [member], { concurrency: CONCURRENCY });
+      const [end] = await deliverOrThrow({ ...registry, signal: AbortSignal.any([]) }, [member], {
+        concurrency: CONCURRENCY,
+      });
       if (end?.outcome !== 'whole') throw new Error(`not complete: ${JSON.stringify(end)}`);
       objects += end.objects;
     }

@@ -67,7 +67,7 @@ const buildChain = (payload: number, count: number): Promise<ToyChain> =>
   );
 
 async function measureRates(chain: ToyChain, folder: string): Promise<Rates> {
-  const worker = new Worker(new URL('raw-block-server.ts', import.meta.url), { workerData: chain });
+  const worker = new Worker(new URL('support/raw-block-server.ts', import.meta.url), { workerData: chain });
   try {
     const [port] = (await once(worker, 'message')) as [number];
     const url = `http://127.0.0.1:${port}/`;

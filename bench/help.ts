@@ -1,13 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { BenchResult } from './result.ts';
+import { computeMedian } from './support/rounds.ts';
 
 const ROUNDS = 15;
 
 /** Times `ledgerhold --help` against a bare start of Node. Reports the medians of interleaved rounds. */
 export async function run(): Promise<BenchResult> {
   const program = join(import.meta.dirname, '../dist/ledgerhold.js');
-  const [bare, ours]: [number[], number[]] = [[], []];
+  const bare: number[] = [];
+  const ours: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     bare.push(measureNodeMilliseconds(['-e', '0']));
     ours.push(measureNodeMilliseconds([program, '--help']));
@@ -30,6 +32,3 @@ function measureNodeMilliseconds(args: readonly string[]): number {
   if (status !== 0) throw new Error(`node ${args.join(' ')} exited with ${status}`);
   return performance.now() - start;
 }
-
-const computeMedian = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { run as look } from '../lambdas/list-members/run.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
-import { Instant, NetworkName } from '../src/core/names.ts';
+import { NetworkName, toInstant } from '../src/core/names.ts';
 import type { Vault } from '../src/core/vault.ts';
-import { deliver } from '../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../src/vault/members/members.ts';
 import { readBackMember } from '../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
+import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from './result.ts';
 
@@ -69,7 +69,7 @@ async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }
   const stores = new Map<string, MemberStore>();
   for (let n = 0; n < MEMBERS; n++) {
     const member = MemberId.parse(`bank-${n}`);
-    const report = { at: Instant.parse(clock.now().toISOString()), faults: [], reads: true };
+    const report = { at: toInstant(clock.now()), faults: [], reads: true };
     stores.set(member, Object.assign(new MemberStore(member), { grantsReads: true }));
     await updateMember(registry, member, { what: 'register', destination: { kind: 'folder', path: `/${member}` } });
     await updateMember(registry, member, { what: 'check', report });
@@ -78,7 +78,7 @@ async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }
   const getDestination = ({ member }: Member) => stores.get(member) ?? new MemberStore(member);
   const ports = { ...registry, destinationOf: getDestination, signer: unprovenSigner, signal: AbortSignal.any([]) };
   const all = (await readMembers(vault)).members.map(({ value }) => value);
-  await deliver(ports, all);
+  await deliverOrThrow(ports, all);
   for (const member of all) await readBackMember(ports, member, { bytes: 1e9 });
 }
 

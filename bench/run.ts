@@ -1,17 +1,20 @@
-import { readdirSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import type { BenchResult } from './result.ts';
 
-/** Each file in this folder that exports `run` is a benchmark, named after the file. */
-const NAMES = readdirSync(import.meta.dirname)
-  .filter((file) => file.endsWith('.ts') && !['run.ts', 'result.ts', 'raw-block-server.ts'].includes(file))
-  .map((file) => file.slice(0, -'.ts'.length))
-  .sort();
+/** Each file here exports `run`, and is a benchmark named after its path: `verify/seals.ts` is `verify-seals`. */
+const FILES = new Map(
+  globSync('**/*.ts', { cwd: import.meta.dirname, exclude: ['support/**', 'run.ts', 'result.ts'] }).map((file) => [
+    file.slice(0, -'.ts'.length).replace('/', '-'),
+    file,
+  ]),
+);
+const NAMES = [...FILES.keys()].sort();
 
 const [name, ...flags] = process.argv.slice(2);
 if (name === undefined) {
   console.log(NAMES.join('\n'));
 } else if (NAMES.includes(name)) {
-  const { run } = (await import(`./${name}.ts`)) as { run: () => Promise<BenchResult> };
+  const { run } = (await import(`./${FILES.get(name)}`)) as { run: () => Promise<BenchResult> };
   printResult(await run(), flags.includes('--json'));
 } else {
   console.error(`there is no benchmark ${name}; there are ${NAMES.join(', ')}`);

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { BenchResult } from './result.ts';
+import { computeMedian } from './support/rounds.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 /** An odd count, so that the median is a measured value. */
@@ -60,6 +61,3 @@ function measureNodeSeconds(args: readonly string[], env: Record<string, string>
   if (status !== 0) throw new Error(`node ${args[0]} exited with ${status}: ${String(stderr)}`);
   return (performance.now() - start) / 1000;
 }
-
-const computeMedian = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;

@@ -4,6 +4,7 @@ import { createBackupRuntime } from '../src/features/backup/runtime/backup.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
+import { computeMedian } from './support/rounds.ts';
 
 const ROUNDS = 20;
 const LIMIT_SECONDS = 2;
@@ -14,7 +15,8 @@ export async function run(): Promise<BenchResult> {
     readFileSync(join(import.meta.dirname, '../dist/workflows/backup.asl.json'), 'utf8'),
   );
   const world = { vault: new MemoryVault(), keys: newKeys(), protocol: toyProtocol };
-  const [ours, peer]: [number[], number[]] = [[], []];
+  const ours: number[] = [];
+  const peer: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     peer.push(
       await measureSeconds(async () => {
@@ -49,6 +51,3 @@ async function measureSeconds(work: () => Promise<unknown>): Promise<number> {
   await work();
   return (performance.now() - started) / 1000;
 }
-
-const computeMedian = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;

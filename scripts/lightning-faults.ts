@@ -14,7 +14,8 @@ const { values } = parseArgs({
   },
 });
 
-const [faults, harm]: Record<string, number>[] = [{}, {}];
+const faults: Record<string, number> = {};
+const harm: Record<string, number> = {};
 const total = { changes: 0, restores: 0, faults, harm };
 const add = (sum: Record<string, number> = {}, more: Readonly<Record<string, number>>): void => {
   for (const [name, count] of Object.entries(more)) sum[name] = (sum[name] ?? 0) + count;

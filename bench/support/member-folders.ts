@@ -10,8 +10,9 @@ import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
 import { checkMember } from '../../src/vault/members/check.ts';
-import { type DeliverPorts, type DeliveryEnd, deliver } from '../../src/vault/members/deliver.ts';
+import { type DeliverPorts, type DeliveryEnd } from '../../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../../src/vault/members/members.ts';
+import { deliverOrThrow } from '../../test/support/members/deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from '../../test/support/members/toy-deliveries.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -79,6 +80,6 @@ export class MemberFolders {
     const members = (await readMembers(this.#registry.vault)).members.map(({ value }) => value);
     const selected = members.filter(({ member }) => this.#names.includes(member));
     const signal = AbortSignal.any([]);
-    return deliver({ ...this.#registry, signer: unprovenSigner, signal, onObject }, selected);
+    return deliverOrThrow({ ...this.#registry, signer: unprovenSigner, signal, onObject }, selected);
   }
 }

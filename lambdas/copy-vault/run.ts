@@ -1,4 +1,4 @@
-import { Instant } from '../../src/core/names.ts';
+import { type Instant, toInstant } from '../../src/core/names.ts';
 import type { Clock, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -25,8 +25,7 @@ const MAX_SNAPSHOTS = 100;
 /** A run lasts at most one hour, and must copy the objects before it polls snapshots. */
 const SNAPSHOT_POLL_MINUTES = 20;
 
-const addMinutes = (now: Date, minutes: number): Instant =>
-  Instant.parse(new Date(now.getTime() + minutes * 60_000).toISOString());
+const addMinutes = (now: Date, minutes: number): Instant => toInstant(new Date(now.getTime() + minutes * 60_000));
 
 /**
  * Copies objects until the time budget is used up. A copy in progress is finished, so every call makes progress. If

@@ -2,7 +2,7 @@ import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
 import { isDrillDue } from '../../src/core/drills/due.ts';
 import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
 import type { Executions } from '../../src/core/executions.ts';
-import { Instant } from '../../src/core/names.ts';
+import { toInstant } from '../../src/core/names.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import { ABSENT_SUFFIX } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
@@ -42,7 +42,7 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
     wanted: set !== undefined,
     seq: set?.seq ?? 0,
     files: set?.components.filter(hasFilesInVault).map(({ component }) => component) ?? [],
-    began: Instant.parse(now.toISOString()),
+    began: toInstant(now),
     failures: { restore: NO_FAILURE, record: NO_FAILURE },
   };
 }

@@ -1,7 +1,8 @@
 import { type DrillNetwork, findRestoreStartTime } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { CopyReader } from '../../src/core/drills/ports.ts';
-import { formatSetId, Instant } from '../../src/core/names.ts';
+import { tryParseJson } from '../../src/core/json.ts';
+import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
 import { getOpenStepName } from '../../src/core/sets/drill.ts';
@@ -59,7 +60,7 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
     set: formatSetId(node, input.seq),
     manifest: set.manifest.sha256,
     startedAt: began,
-    endedAt: Instant.parse(clock.now().toISOString()),
+    endedAt: toInstant(clock.now()),
     outcome,
     // Steps that decide the outcome come first, where a reader looks for the cause.
     steps: [...deciding, ...left.map(({ step }) => step)],
@@ -140,10 +141,6 @@ const toRestoreFailureResult = ({ Error: name, Cause: cause }: Input['failure'])
 
 /** Step Functions reports the cause of a Lambda failure as JSON with `errorMessage`. */
 function parseCauseMessage(cause: string): string {
-  try {
-    const { errorMessage } = JSON.parse(cause) as { readonly errorMessage?: unknown };
-    return typeof errorMessage === 'string' ? errorMessage : cause;
-  } catch {
-    return cause;
-  }
+  const { errorMessage } = (tryParseJson(cause) ?? {}) as { readonly errorMessage?: unknown };
+  return typeof errorMessage === 'string' ? errorMessage : cause;
 }

@@ -3,7 +3,8 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Connection } from '../../src/io/postgres/connection.ts';
 import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
 import { beginSnapshot, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
-import { openSession, quoteLiteral, type Session } from '../../src/io/postgres/sessions/session.ts';
+import { openSession, quoteLiteral } from '../../src/io/postgres/sessions/session.ts';
+import { type Session } from '../../src/io/postgres/sessions/session-port.ts';
 import type { drillRead } from './contract.ts';
 
 /** Exists on every PostgreSQL server. */

@@ -6,7 +6,7 @@ import {
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import { Instant } from '../../src/core/names.ts';
+import { toInstant } from '../../src/core/names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { KeyTaken, type Vault } from '../../src/core/vault.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
@@ -181,7 +181,7 @@ async function record(
     rules,
     client,
     evidence,
-    exportedAt: Instant.parse(clock.now().toISOString()),
+    exportedAt: toInstant(clock.now()),
   });
   const key = getRecordKey(node, file.name);
   const { won } = await putDocument(vault, key, value);

@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../src/core/json.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { endLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { failRun } from './contract.ts';
@@ -14,11 +15,8 @@ export async function run(
 /** On AWS, `Cause` is JSON with `errorMessage`. In the local runtime it is the message itself. */
 function parseFailureMessage({ Error: name, Cause: cause }: InputOf<typeof failRun>['failure']): string {
   if (cause === undefined) return `${name}, without a cause: a step that timed out gives none`;
-  try {
-    const parsed: unknown = JSON.parse(cause);
-    if (typeof parsed === 'object' && parsed !== null && 'errorMessage' in parsed) return String(parsed.errorMessage);
-    return cause;
-  } catch {
-    return cause;
-  }
+  const parsed = tryParseJson(cause);
+  return typeof parsed === 'object' && parsed !== null && 'errorMessage' in parsed
+    ? String(parsed.errorMessage)
+    : cause;
 }

@@ -2,6 +2,7 @@ import { type Context, Hono } from 'hono';
 import * as z from 'zod';
 import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
+import { tryParseJson } from '../../src/core/json.ts';
 import {
   ApiRefused,
   MAX_REQUEST_BODY_BYTES,
@@ -99,11 +100,10 @@ async function readJsonBody({ req }: Context<Env>): Promise<unknown> {
     throw new ApiRefused('BodyTooLarge', tooLarge, 'Send only the fields in docs/member-api.md.');
   }
   if (bytes.byteLength === 0) return {};
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
-  } catch {
+  const json = tryParseJson(bytes, { fatal: true });
+  if (json === undefined)
     throw new ApiRefused('RequestInvalid', 'the body is not JSON in UTF-8', 'Send a JSON object.');
-  }
+  return json;
 }
 
 function buildErrorResponse(context: Context<Env>, error: unknown, { journal }: ApiPorts): Response {

@@ -7,8 +7,8 @@ import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts'
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
 import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
+import type { CaptureDeps } from './deps.ts';
 import { buildOutboundAllowlist } from './outbound.ts';
-import type { CaptureDeps } from './sources.ts';
 
 /** Shorter than the Lambda's timeout (`lib/sets/start-capture.ts`), so that a slow node causes a named error. */
 const TIMEOUT_MINUTES = 4;

@@ -1,4 +1,4 @@
-import { type ComponentName, Instant } from '../../src/core/names.ts';
+import { type ComponentName, toInstant } from '../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../src/core/ports.ts';
 import { assertBackupAllowed } from '../../src/core/restore/backup-guard.ts';
 import { EndReceipt, PredecessorNotEnded, StartReceipt } from '../../src/core/sets/receipts.ts';
@@ -42,7 +42,7 @@ export async function run(
       fence,
       component,
       predecessors,
-      startedAt: Instant.parse(ports.clock.now().toISOString()),
+      startedAt: toInstant(ports.clock.now()),
       source: ports.captures.source(order),
     }),
   );

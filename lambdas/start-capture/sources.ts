@@ -1,11 +1,9 @@
-import type { ECSClient } from '@aws-sdk/client-ecs';
-import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { readSecretValue } from '../../src/aws/read-secret.ts';
-import { type DeployedSource, ENDED } from '../../src/aws/sets/deployed-captures.ts';
-import { createDumpTaskSource, type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
-import { createLambdaSource, type LambdaStorage, type Store } from '../../src/aws/sets/lambda-captures.ts';
+import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
+import { type DeployedSource } from '../../src/aws/sets/deployed-source.ts';
+import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
+import { createLambdaSource, type Store } from '../../src/aws/sets/lambda-captures.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
-import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
 import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
 import type { LedgerholdError } from '../../src/core/errors.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
@@ -20,24 +18,14 @@ import {
   type KeptIdentities,
 } from '../../src/core/snapshots/capture-sources.ts';
 import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { createGuardedHttp, type Http, type HttpSettings } from '../../src/io/http.ts';
-import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
 import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
 import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
+import { type CaptureDeps } from './deps.ts';
 import { captureFetchedComponent } from './fetched.ts';
 import { buildOutboundAllowlist } from './outbound.ts';
 import { withSecretCopy } from './secret-copy.ts';
-
-/** The AWS clients and deployment settings that captures need. */
-export interface CaptureDeps extends LambdaStorage, RdsDeps {
-  readonly secrets: SecretsManagerClient;
-  /** Default: `createGuardedHttp`. */
-  readonly http?: (outbound: OutboundAllowlist, settings?: HttpSettings) => Http;
-  readonly ecs: ECSClient;
-  /** Where the node's dump tasks run. Undefined if it has none. */
-  readonly place: DumpTaskPlacement | undefined;
-}
 
 export function createDeployedSource(source: CaptureSource | undefined, deps: CaptureDeps): DeployedSource | undefined {
   if (source === undefined) return undefined;

@@ -1,14 +1,14 @@
 import pLimit from 'p-limit';
 import { type ChainSettings, findDueSlot } from '../../src/core/chain/settings.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import type { Clock, LogFields } from '../../src/core/ports.ts';
+import type { LogFields } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
 import { readCurrentSettings } from '../../src/vault/chain/settings.ts';
 import { loadTrustedKeys } from '../../src/vault/trust.ts';
 import type { WatchedNode, watchdog } from './contract.ts';
+import { type SnapshotInventory, type WatchdogPorts } from './ports.ts';
 import { countConsensusStalls, measureHistory } from './watch-chain.ts';
-import { type KeyPorts, measureKeys } from './watch-keys.ts';
+import { measureKeys } from './watch-keys.ts';
 import {
   countOrderRejections,
   measureDrill,
@@ -17,28 +17,7 @@ import {
   measureSets,
   type WatchContext,
 } from './watch-node.ts';
-import { measureReplication, type ReplicationPorts } from './watch-replication.ts';
-
-export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
-  readonly vault: Vault;
-  readonly clock: Clock;
-  /** The key that signs manifests, from KMS and never from the vault. */
-  readonly publicKeyPem: () => Promise<string>;
-  /** ARNs of other keys that every backup needs. */
-  readonly keys: readonly string[];
-  readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
-  /** Lists the network's completed snapshots and the KMS keys they need. */
-  readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
-  /** Percentage of the RDS snapshot quota in use. */
-  readonly snapshotQuotaUsed: () => Promise<number>;
-  /** Each node's newest manifest number as of the previous call. Cached to speed up the search. */
-  readonly heads: Map<string, number>;
-}
-
-interface SnapshotInventory {
-  readonly available: ReadonlySet<string>;
-  readonly keys: ReadonlySet<string>;
-}
+import { measureReplication } from './watch-replication.ts';
 
 /** 100 nodes with about 20 calls each take seconds. S3 allows 5,500 reads a second for one prefix. */
 const NODE_CONCURRENCY = 10;

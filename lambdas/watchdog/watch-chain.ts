@@ -10,7 +10,7 @@ import { getChainFileKey } from '../../src/vault/layout.ts';
 import type { NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
 import { readOrAddFinding } from '../../src/vault/verify-log.ts';
 import type { WatchedNode } from './contract.ts';
-import type { WatchdogPorts } from './run.ts';
+import type { WatchdogPorts } from './ports.ts';
 import type { WatchContext } from './watch-node.ts';
 
 const EPOCH = new Date(0);

@@ -1,14 +1,14 @@
-import { findLastCronStart } from '../../src/core/cron.ts';
 import { type Finding, getFindingsStatus } from '../../src/core/proof.ts';
 import { toSlot } from '../../src/core/schedule.ts';
 import { isAbsence } from '../../src/core/sets/absent-identities.ts';
 import type { EndReceipt } from '../../src/core/sets/receipts.ts';
+import { findLastCronStart } from '../../src/core/time/cron.ts';
 import { readNewestDrill } from '../../src/vault/sets/drills.ts';
 import { findNewestAttempt, type NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
 import { readNewestSetStatuses, type SetStatus } from '../../src/vault/sets/status.ts';
 import type { Trust } from '../../src/vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
-import type { WatchdogPorts } from './run.ts';
+import type { WatchdogPorts } from './ports.ts';
 
 /** Values shared by all nodes in one watchdog call. */
 export interface WatchContext {

@@ -11,7 +11,7 @@ import {
 import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { toCron } from '../../src/core/cron.ts';
+import { toCron } from '../../src/core/time/cron.ts';
 import { allow } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */

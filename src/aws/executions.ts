@@ -20,6 +20,7 @@ import {
   StepFunctionsRefused,
   StepFunctionsUnavailable,
 } from '../core/executions.ts';
+import { tryParseJson } from '../core/json.ts';
 import { createRequestHandler } from './request-handler.ts';
 
 /** Step Functions normally answers in less than a second. */
@@ -144,15 +145,6 @@ function toExecution(response: DescribeExecutionOutput | undefined): Execution |
     output: tryParseJson(output),
     ...(error === undefined ? {} : { error: { name: error, cause } }),
   };
-}
-
-function tryParseJson(text: string | undefined): unknown {
-  try {
-    return text === undefined ? undefined : JSON.parse(text);
-  } catch {
-    // Ledgerhold always writes JSON, so this text came from somewhere else.
-    return undefined;
-  }
 }
 
 async function ignoreMissingExecution<Output>(send: () => Promise<Output>): Promise<Output | undefined> {

@@ -10,7 +10,7 @@ import type { Config } from './schema.ts';
 export interface BackupNode {
   /** The parts that all runs of the node have in common. */
   readonly run: Omit<RunRequest, 'slot' | 'reason'>;
-  /** Time between two runs. `src/core/cron.ts` says which values EventBridge supports. */
+  /** Time between two runs. `src/core/time/cron.ts` says which values EventBridge supports. */
   readonly everySeconds: number;
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;

@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
-import { NotACron, toCron } from '../core/cron.ts';
 import { Sha256 } from '../core/names.ts';
+import { NotACron, toCron } from '../core/time/cron.ts';
 import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
-import { createProblem, type Problem } from './problems.ts';
+import { createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
-import { parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** Placeholders for settings that only the CLI reads. A stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };

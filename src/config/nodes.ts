@@ -5,13 +5,8 @@ import type { SetNode } from '../protocols/node-schema.ts';
 
 export type { RpcNode } from '../protocols/ethereum/rpc-schema.ts';
 export type { EthereumNode } from '../protocols/ethereum/schema.ts';
-export type {
-  ComponentConfig,
-  DeploymentConfig,
-  PostgresConfig,
-  SetNode,
-  VpcPlacement,
-} from '../protocols/node-schema.ts';
+export type { PostgresConfig, VpcPlacement } from '../protocols/node-fields.ts';
+export type { ComponentConfig, DeploymentConfig, SetNode } from '../protocols/node-schema.ts';
 export type { Secret } from '../protocols/values.ts';
 
 /** A node of any ledger. Fields that only one ledger has are read only by that ledger's functions. */

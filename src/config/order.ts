@@ -1,21 +1,17 @@
 import { LedgerholdError } from '../core/errors.ts';
 import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
-import { type CaptureComponent, type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
+import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listFetchedComponents } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getPayloadNodes } from './payloads.ts';
-import { createProblem, type Path, type Problem } from './problems.ts';
-import type { Config } from './schema.ts';
+import { createProblem } from './problems.ts';
 import type { SourceMap } from './source-map.ts';
-import { findQuiesceProblems, findTopologyProblems, getQuiesceSupport } from './topology.ts';
+import { type Path, type Problem } from './source-map.ts';
+import { type ConfiguredComponent, findQuiesceProblems, findTopologyProblems, getQuiesceSupport } from './topology.ts';
 
-export interface ConfiguredComponent extends CaptureComponent {
-  readonly path: Path;
-  /** Name of the component that this component reads from. */
-  readonly reads?: string;
-}
+export type { ConfiguredComponent } from './topology.ts';
 
 /** Converts a configured component to the form used in a run's input. */
 export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
@@ -59,7 +55,7 @@ export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(no
 export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
-export function findOrderProblems({ nodes }: Config, sourceMap: SourceMap): Problem[] {
+export function findOrderProblems({ nodes }: { readonly nodes: readonly AnyNode[] }, sourceMap: SourceMap): Problem[] {
   const names = nodes.map(({ name }) => name);
   const taken = getPayloadNodes({ nodes }).map(({ name }) => name);
   return nodes.flatMap((node, index) => {

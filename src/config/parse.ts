@@ -1,10 +1,11 @@
 import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
+import { formatCount } from '../core/format-count.ts';
 import { describeBound } from './bounds.ts';
 import { findOrderProblems } from './order.ts';
-import { MISSING, type Problem, toProblems } from './problems.ts';
+import { MISSING, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
-import { parseWithSourceMap, type SourceMap } from './source-map.ts';
+import { type Problem, parseWithSourceMap, type SourceMap } from './source-map.ts';
 
 /** The config is invalid. Has every problem, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {
@@ -15,9 +16,11 @@ export class ConfigInvalid extends LedgerholdError {
   readonly lines: readonly string[];
 
   constructor(file: string, problems: readonly Problem[], options?: ErrorOptions) {
-    const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
     const remedy = 'Correct these lines. Nothing was called or changed.';
-    const lines = [`${file} has ${count}:`, ...problems.map((each) => `  ${formatProblem(each)}`)];
+    const lines = [
+      `${file} has ${formatCount(problems.length, 'problem')}:`,
+      ...problems.map((each) => `  ${formatProblem(each)}`),
+    ];
     super(lines.join('\n'), remedy, options);
     this.problems = problems;
     this.lines = lines;

@@ -1,26 +1,11 @@
 import type * as z from 'zod';
 import { findNearestWord } from '../core/nearest.ts';
 import type { SourceMap } from './source-map.ts';
-
-/** A problem in a config, with its position and a suggestion. */
-export interface Problem {
-  readonly file: string;
-  /** Counted from 1. */
-  readonly line: number;
-  readonly column: number;
-  /** Such as `nodes[0].protocol`; empty for the whole file. */
-  readonly path: string;
-  /** The value as JSON. Absent if it is missing or could be a secret. */
-  readonly value?: string;
-  readonly message: string;
-  /** The valid key or value that was probably meant. */
-  readonly nearest?: string;
-}
+import { type Path, type Problem } from './source-map.ts';
 
 /** The message for a required key that is absent. */
 export const MISSING = 'is missing';
 
-export type Path = readonly (string | number)[];
 type Issue = z.core.$ZodIssue;
 
 /** A problem without its position yet. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { getSecondVaultRoleName } from '../core/deployed-names.ts';
 import { NetworkName } from '../core/names.ts';
-import { KEY_ARN } from '../core/partitions.ts';
+import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { Node } from './nodes.ts';
@@ -10,7 +10,7 @@ import { isChainNode } from './order.ts';
 
 const account = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account in quotes' });
 
-const Region = z.string().regex(/^[a-z]{2}(-[a-z]+)+-\d$/, { error: 'write a Region, such as eu-central-1' });
+const Region = z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' });
 
 const S3 = z.strictObject({
   bucket: z.string().min(3).max(63),

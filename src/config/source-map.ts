@@ -10,8 +10,24 @@ import {
   parseDocument,
   visit,
 } from 'yaml';
-import type { Path, Problem } from './problems.ts';
 import { findTabIndent, findTypographicQuotes, normalizeSpaces } from './text.ts';
+
+export type Path = readonly (string | number)[];
+
+/** A problem in a config, with its position and a suggestion. */
+export interface Problem {
+  readonly file: string;
+  /** Counted from 1. */
+  readonly line: number;
+  readonly column: number;
+  /** Such as `nodes[0].protocol`; empty for the whole file. */
+  readonly path: string;
+  /** The value as JSON. Absent if it is missing or could be a secret. */
+  readonly value?: string;
+  readonly message: string;
+  /** The valid key or value that was probably meant. */
+  readonly nearest?: string;
+}
 
 /** A parsed file with the position of each value. */
 export interface SourceMap {

@@ -1,10 +1,16 @@
 import { formatSuggestion } from '../core/nearest.ts';
 import type { OneMoment } from '../core/sets/waves.ts';
+import { type CaptureComponent } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getSetLedger } from '../protocols/registry.ts';
 import type { SetNode } from './nodes.ts';
-import type { ConfiguredComponent } from './order.ts';
-import type { Path } from './problems.ts';
+import type { Path } from './source-map.ts';
+
+export interface ConfiguredComponent extends CaptureComponent {
+  readonly path: Path;
+  /** Name of the component that this component reads from. */
+  readonly reads?: string;
+}
 
 interface TopologyProblem {
   readonly path: Path;

@@ -59,3 +59,9 @@ export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly 
 
 /** Returns a printable message for any thrown value. */
 export const getErrorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Returns the `code` of a system, library or PostgreSQL error, such as ENOENT. Undefined if it has none. */
+export const getErrorCode = (error: unknown): string | undefined =>
+  typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string'
+    ? error.code
+    : undefined;

@@ -47,6 +47,10 @@ export type Sha256 = z.infer<typeof Sha256>;
 export const Instant = z.iso.datetime().brand('Instant');
 export type Instant = z.infer<typeof Instant>;
 
+export const toInstant = (date: Date): Instant => Instant.parse(date.toISOString());
+
+export const formatIsoSeconds = (time: number): string => new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
+
 /** The name of a set on the command line: `<node>/<seq>`. */
 export const formatSetId = (node: string, seq: number): string => `${node}/${seq}`;
 

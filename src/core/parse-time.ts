@@ -1,4 +1,4 @@
-import { createCalendar } from './calendar.ts';
+import { createCalendar } from './time/calendar.ts';
 
 /** A full date, or a date and a time, in ISO 8601. The zone is optional. */
 const ISO_TIME = /^(\d{4})-(\d\d)-(\d\d)(?:T(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,3})\d*)?)?(Z|[+-]\d\d(?::?\d\d)?)?)?$/;

@@ -18,6 +18,9 @@ export const parseArnPartition = (arn: string): string => arn.split(':')[1] ?? '
 /** A Region's name, as part of a pattern. */
 export const REGION = '[a-z]{2,4}(?:-[a-z]+)+-\\d';
 
+/** Matches exactly a Region's name. */
+export const REGION_NAME = new RegExp(`^${REGION}$`);
+
 /** The full ARN of a KMS key. */
 export const KEY_ARN = new RegExp(
   `^arn:(?<partition>aws[a-z-]*):kms:(?<region>${REGION}):(?<account>\\d{12}):key/[A-Za-z0-9-]+$`,

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { defineError } from '../core/errors.ts';
+import { defineError, getErrorCode } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 
 export const FileUnreadable = defineError('FileUnreadable', 'usage', (file: string, options?: ErrorOptions) => [
@@ -27,5 +27,8 @@ export const WindowTooLarge = defineError('WindowTooLarge', 'unknown', (window: 
   const what = `the zstd file needs a window of ${formatBytes(Number(window))}, but at most ${formatBytes(Number(limit))} is allowed`;
   return [what, 'Decompress the file first with `zstd -d --long=31`, and give the result.'];
 });
+
+/** Returns a file error's code, such as ENOENT, or a generic text if it has none. */
+export const describeFileError = (error: unknown): string => getErrorCode(error) ?? 'it cannot be read';
 
 const describeCause = (cause: unknown): string => (types.isNativeError(cause) ? cause.message : String(cause));

@@ -1,6 +1,6 @@
 import type { Agent, IncomingMessage, RequestOptions, request } from 'node:http';
 import { isNativeError } from 'node:util/types';
-import { LedgerholdError } from '../core/errors.ts';
+import { getErrorCode, LedgerholdError } from '../core/errors.ts';
 import {
   BodyTooLarge,
   EncodedBody,
@@ -248,7 +248,7 @@ function toHttpError(error: unknown, where: string, viaProxy = ''): unknown {
   if (error instanceof LedgerholdError || !isNativeError(error)) return error;
   // Omit the cause, because a parser error contains bytes of the response.
   if (error.name === 'HTTPParserError') return new HostUnreachable(where, 'its answer is not HTTP');
-  const code = getErrorCode(error);
+  const code = findFirstErrorCode(error);
   if (code === undefined) return error;
   // Without the cause, because its message has the proxy's password.
   if (code === 'ERR_PROXY_TUNNEL')
@@ -258,8 +258,7 @@ function toHttpError(error: unknown, where: string, viaProxy = ''): unknown {
 }
 
 /** If several addresses failed, returns the code of the first. */
-function getErrorCode(error: Error): string | undefined {
-  if ('code' in error && typeof error.code === 'string') return error.code;
+function findFirstErrorCode(error: Error): string | undefined {
   const [first] = 'errors' in error && Array.isArray(error.errors) ? error.errors : [];
-  return isNativeError(first) ? getErrorCode(first) : undefined;
+  return getErrorCode(error) ?? (isNativeError(first) ? findFirstErrorCode(first) : undefined);
 }

@@ -1,3 +1,4 @@
+import { tryParseJson } from '../core/json.ts';
 import type { Http, HttpResponse } from './http.ts';
 import { BodyTooLarge } from './http-errors.ts';
 import { NotJsonRpc, RpcRefused, RpcUnavailable } from './json-rpc-errors.ts';
@@ -72,12 +73,8 @@ export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus
 
 function isErrorObject(body: Buffer): boolean {
   if (body[0] !== 0x7b) return false;
-  try {
-    const { error } = JSON.parse(body.toString()) as { error?: unknown };
-    return typeof error === 'object' && error !== null;
-  } catch {
-    return false;
-  }
+  const { error } = (tryParseJson(body.toString()) ?? {}) as { error?: unknown };
+  return typeof error === 'object' && error !== null;
 }
 
 /** The endpoint, and the secrets that messages must not repeat. */
@@ -141,12 +138,9 @@ function parseResponses(source: ResponseSource, body: Buffer): readonly RpcRespo
 }
 
 function parseJsonBody(name: string, body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString()) as unknown;
-  } catch {
-    // Without the cause, because the parser's error quotes the answer.
-    throw new NotJsonRpc(name, 'it answers 200, but not with JSON');
-  }
+  const json = tryParseJson(body.toString());
+  if (json === undefined) throw new NotJsonRpc(name, 'it answers 200, but not with JSON');
+  return json;
 }
 
 function parseRpcResponse({ name, secrets }: ResponseSource, value: unknown): RpcResponse {

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProgramEnd, startProgram } from './postgres/program.ts';
+import { makeIdempotent, waitAtMost } from './process/child.ts';
+import { wrapInKeeper } from './process/keeper.ts';
 
 /** A child process that never outlives this process. */
 export interface SupervisedProgram {
@@ -11,40 +12,18 @@ export interface SupervisedProgram {
   stop(): Promise<void>;
 }
 
-/** Exits with the program's status. Terminates the program when stdin closes, so also if this process is killed. */
-const SUPERVISOR_SCRIPT = `
-exec 3<&0
-"$@" </dev/null 3<&- & program=$!
-{ cat <&3; kill -TERM "$program"; } >/dev/null 2>&1 & watcher=$!
-exec 3<&-
-wait "$program"; status=$?
-kill "$watcher" 2>/dev/null
-exit "$status"`;
-
 /** A ledger client flushes its caches on shutdown. If it is killed meanwhile, it loses its newest blocks. */
 const STOP_TIMEOUT_MS = 120_000;
 
 export function startSupervisedProgram(argv: readonly string[], environment: NodeJS.ProcessEnv): SupervisedProgram {
-  const program = startProgram({ argv: ['/bin/sh', '-c', SUPERVISOR_SCRIPT, 'sh', ...argv], environment });
+  const program = startProgram({ argv: wrapInKeeper(argv, { signal: 'TERM', target: 'program' }), environment });
   program.stdout.resume();
-  const stopGracefully = async () => {
+  const stop = makeIdempotent(async () => {
     program.stdin.end();
-    const abort = new AbortController();
-    await Promise.race([
-      program.ended,
-      sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined),
-    ]);
-    abort.abort();
+    await waitAtMost(program.ended, STOP_TIMEOUT_MS);
     await program.stop();
-  };
-  let ending: Promise<void> | undefined;
-  return {
-    ended: program.ended,
-    stop: () => {
-      ending ??= stopGracefully();
-      return ending;
-    },
-  };
+  });
+  return { ended: program.ended, stop };
 }
 
 /** Returns distinct free loopback ports. For a minute, only a program that binds one explicitly can get it. */

@@ -1,7 +1,10 @@
 import { statfs } from 'node:fs/promises';
 import { types } from 'node:util';
+import { getErrorCode } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 import { VaultUnavailable } from '../core/vault.ts';
+
+export { getErrorCode } from '../core/errors.ts';
 
 const DISK_FULL_CODES: readonly string[] = ['ENOSPC', 'EDQUOT'];
 
@@ -19,10 +22,7 @@ const remedies: Readonly<Record<string, string>> = {
   ENOENT: 'Find out who removes files from the vault during a run.',
 };
 
-export const getErrorCode = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
-
-export const hasDiskFullCode = (error: unknown): boolean =>
-  typeof error === 'object' && error !== null && DISK_FULL_CODES.includes(getErrorCode(error) ?? '');
+export const hasDiskFullCode = (error: unknown): boolean => DISK_FULL_CODES.includes(getErrorCode(error) ?? '');
 
 /** Turns file system errors into `VaultUnavailable`. For a full disk, the message gives the free space at `path`. */
 export async function translateDiskErrors<T>(path: string, operation: Promise<T>): Promise<T> {

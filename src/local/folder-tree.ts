@@ -1,6 +1,7 @@
 import type { Stats } from 'node:fs';
-import { lstat, mkdir, open, realpath } from 'node:fs/promises';
+import { lstat, mkdir, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { syncFolder } from '../io/system/replace-file.ts';
 import { checkKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
 import { createUnexpectedFileError, ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 
@@ -57,10 +58,10 @@ export async function ensureUnfinishedFolder(tree: FolderTree): Promise<string> 
  * Makes the current entries of a folder durable. Rejects with `VaultUnavailable`. Calls during a running sync share the next
  * one.
  */
-export function syncFolder(tree: FolderTree, path: string): Promise<void> {
+export function syncTreeFolder(tree: FolderTree, path: string): Promise<void> {
   const current = tree.syncs.get(path);
   if (current === undefined) {
-    const entry = { running: syncNow(tree, path), next: undefined };
+    const entry = { running: translateDiskErrors(tree.root, syncFolder(path)), next: undefined };
     tree.syncs.set(path, entry);
     return entry.running.finally(
       () => tree.syncs.get(path) === entry && entry.next === undefined && tree.syncs.delete(path),
@@ -70,18 +71,9 @@ export function syncFolder(tree: FolderTree, path: string): Promise<void> {
     .catch(() => {})
     .then(() => {
       tree.syncs.delete(path);
-      return syncFolder(tree, path);
+      return syncTreeFolder(tree, path);
     });
   return current.next;
-}
-
-async function syncNow(tree: FolderTree, path: string): Promise<void> {
-  const folder = await translateDiskErrors(tree.root, open(path));
-  try {
-    await translateDiskErrors(tree.root, folder.sync());
-  } finally {
-    await folder.close();
-  }
 }
 
 /** Undefined for a folder. Throws `VaultUnavailable` for anything that is neither a file nor a folder. */
@@ -111,6 +103,6 @@ async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void
   if (!atTop && toFileStats(path, await translateDiskErrors(tree.root, lstat(path))) !== undefined) {
     throw new InvalidKey(path.slice(tree.root.length + 1), 'it is an object, so it cannot be a folder of others');
   }
-  await syncFolder(tree, dirname(path));
+  await syncTreeFolder(tree, dirname(path));
   tree.settled.add(path);
 }

@@ -7,7 +7,7 @@ import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreErrorCodes } from './disk-errors.ts';
 import { createHashingWriter } from './folder-fill.ts';
 import { list, read, stat } from './folder-read.ts';
-import { createFolderTree, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, syncFolder } from './folder-tree.ts';
+import { createFolderTree, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, syncTreeFolder } from './folder-tree.ts';
 import { storeOnce } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
 
@@ -56,7 +56,7 @@ async function remove(tree: FolderTree, key: string): Promise<boolean> {
     unlink(path).then(() => true),
   );
   if (removed === undefined) return false;
-  await syncFolder(tree, dirname(path));
+  await syncTreeFolder(tree, dirname(path));
   return true;
 }
 

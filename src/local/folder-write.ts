@@ -10,7 +10,7 @@ import {
   type FolderTree,
   NOT_FOUND_CODES,
   resolveKeyPath,
-  syncFolder,
+  syncTreeFolder,
   toFileStats,
 } from './folder-tree.ts';
 
@@ -73,7 +73,7 @@ async function publish(tree: FolderTree, file: FileHandle, temporary: string, ke
   );
   // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
   const ours = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;
-  if (ours) await syncFolder(tree, dirname(path));
+  if (ours) await syncTreeFolder(tree, dirname(path));
   else await isTaken(tree, key);
   return ours;
 }

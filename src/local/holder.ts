@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { getErrorCode } from '../core/errors.ts';
 
 /**
  * Creates a lease holder id for this process: `host/boot/namespace/pid/start/nonce`. Boot id, pid namespace and start
@@ -57,5 +58,4 @@ function readOrPlaceholder(read: () => string): string {
   }
 }
 
-const isNotFoundError = (error: unknown): boolean =>
-  ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');
+const isNotFoundError = (error: unknown): boolean => ['ENOENT', 'ESRCH'].includes(getErrorCode(error) ?? '');

@@ -1,6 +1,7 @@
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { getErrorCode } from './disk-errors.ts';
+import { getErrorCode } from '../core/errors.ts';
+import { replaceFile } from '../io/system/replace-file.ts';
 
 /** A value that persists from one process to the next. */
 export interface ValueStore<T> {
@@ -23,9 +24,7 @@ export function createJsonStore<T>(path: string): ValueStore<T> {
     write: async (value) => {
       if (value === undefined) return rm(path, { force: true });
       await mkdir(dirname(path), { recursive: true });
-      const unfinished = `${path}.${process.pid}`;
-      await writeFile(unfinished, `${JSON.stringify(value)}\n`, { mode: 0o600 });
-      await rename(unfinished, path);
+      await replaceFile(path, `${JSON.stringify(value)}\n`, { durable: false, shared: true });
     },
   };
 }

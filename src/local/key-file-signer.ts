@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject,
 import type { Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { decodeText } from '../core/decode-text.ts';
-import { defineError } from '../core/errors.ts';
+import { defineError, getErrorCode } from '../core/errors.ts';
 import type { Signer } from '../core/ports.ts';
 import { computeKeyFingerprint, isP256 } from '../io/signatures.ts';
 
@@ -66,7 +66,7 @@ async function openKeyFile(path: string, flags: string, mode?: number): Promise<
   try {
     return await open(path, flags, mode);
   } catch (cause) {
-    const { code = '' } = cause as NodeJS.ErrnoException;
+    const code = getErrorCode(cause) ?? '';
     throw new KeyFileUnusable(path, OPEN_ERROR_REASONS[code] ?? `it cannot be opened (${code})`, { cause });
   }
 }

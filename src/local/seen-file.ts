@@ -3,10 +3,10 @@ import { type FileHandle, open, realpath, rename, unlink } from 'node:fs/promise
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { toCanonicalBytes } from '../core/canonical.ts';
-import { defineError, getErrorMessage, LedgerholdError } from '../core/errors.ts';
+import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../core/errors.ts';
 import { Seen } from '../core/seen.ts';
+import { syncFolder } from '../io/system/replace-file.ts';
 import { NotADocument, parseDocument } from '../vault/documents.ts';
-import { getErrorCode } from './disk-errors.ts';
 
 /** The file with the state of the last verification cannot be read. Nothing was changed. */
 export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
@@ -66,7 +66,7 @@ export async function updateSeen(
     await translateWriteErrors(path, writeAndSync(file, toCanonicalBytes(changed)));
     await translateWriteErrors(path, rename(lock, target));
     isRenamed = true;
-    await translateWriteErrors(path, syncParentFolder(target));
+    await translateWriteErrors(path, syncFolder(dirname(target)));
   } finally {
     await file.close();
     if (!isRenamed) await translateWriteErrors(path, unlink(lock));
@@ -100,15 +100,6 @@ async function acquireLock(path: string, lock: string, timeoutMs: number): Promi
 async function writeAndSync(file: FileHandle, bytes: Uint8Array): Promise<void> {
   await file.writeFile(bytes);
   await file.sync();
-}
-
-async function syncParentFolder(path: string): Promise<void> {
-  const folder = await open(dirname(path));
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }
 
 async function translateWriteErrors<T>(path: string, operation: Promise<T>): Promise<T> {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HostUnreachable, RequestTimedOut } from '../io/http-errors.ts';
 import { RpcUnavailable } from '../io/json-rpc-errors.ts';
+import { type RetryPolicy, withRetry } from '../io/retry.ts';
 
 /** The sleep and jitter functions for retries, injectable for tests. */
 export interface RetryTiming {
@@ -15,30 +16,22 @@ export const systemRetryTiming: RetryTiming = {
   random: Math.random,
 };
 
-/** The pauses between three attempts, in seconds. Each is multiplied by 0.5 to 1.5. */
+/** Returns a pause that multiplies its seconds by a random factor from 0.5 to 1.5. */
+export const createJitteredPause =
+  ({ pause, random }: RetryTiming, signal: AbortSignal): RetryPolicy['pause'] =>
+  (seconds) =>
+    pause(seconds * (0.5 + random()), signal);
+
+/** The pauses between three attempts, in seconds. */
 const PAUSES = [1, 4] as const;
 
 const isRetryable = (error: unknown): boolean =>
   error instanceof RequestTimedOut || error instanceof HostUnreachable || error instanceof RpcUnavailable;
 
-/**
- * Tries `work` again after a timeout, a dropped or refused connection, or a 5xx status. `failed` receives each error,
- * and whether only one attempt is left.
- */
-export async function withRetry<T>(
-  { pause, random }: RetryTiming,
+/** Tries `work` again after a timeout, a dropped or refused connection, or a 5xx status. */
+export const withNetworkRetry = <T>(
+  timing: RetryTiming,
   signal: AbortSignal,
   work: () => Promise<T>,
-  onFailure: (error: unknown, isLast: boolean) => void = () => {},
-): Promise<T> {
-  for (let attempt = 0; ; attempt += 1) {
-    try {
-      return await work();
-    } catch (error) {
-      const seconds = PAUSES[attempt];
-      if (seconds === undefined || !isRetryable(error)) throw error;
-      onFailure(error, attempt === PAUSES.length - 1);
-      await pause(seconds * (0.5 + random()), signal);
-    }
-  }
-}
+  onRetry?: RetryPolicy['onRetry'],
+): Promise<T> => withRetry(work, { delays: PAUSES, pause: createJitteredPause(timing, signal), isRetryable, onRetry });

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { REGION_NAME } from '../core/partitions.ts';
 import { Reading } from '../core/sets/positions.ts';
 import { EBS_VOLUME, EbsFile } from '../core/sets/volumes-ebs.ts';
 import { RestoringClaim, VOLUME_CLAIM } from '../io/volumes/snapshot.ts';
@@ -25,7 +26,7 @@ const ConfiguredEbs = z.strictObject({
     .string()
     .regex(/^vol-[0-9a-f]{8,17}$/, { error: 'write an id such as vol-0a1b2c3d4e5f67890' })
     .describe('An EBS volume on EC2, by its id'),
-  region: z.string().regex(/^[a-z]{2}(-[a-z]+)+-\d$/, { error: 'write a Region, such as eu-central-1' }),
+  region: z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' }),
   // The first snapshot of a volume copies all of it.
   readyWithin: Seconds.default(24 * 3600).describe('How long the snapshot may take, such as 12 hours'),
 });

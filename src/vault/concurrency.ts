@@ -24,7 +24,7 @@ export async function* mapInPages<T, R>(
   work: (item: T) => Promise<R>,
   first = DEFAULT_CONCURRENCY,
 ): AsyncGenerator<R> {
-  for (let [at, size] = [0, first]; at < items.length; at += size, size = Math.min(2 * size, DEFAULT_CONCURRENCY)) {
+  for (let at = 0, size = first; at < items.length; at += size, size = Math.min(2 * size, DEFAULT_CONCURRENCY)) {
     yield* await Promise.all(items.slice(at, at + size).map(work));
   }
 }

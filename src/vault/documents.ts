@@ -1,6 +1,7 @@
 import type * as z from 'zod';
 import { serializeCanonicalJson, toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
+import { tryParseJson } from '../core/json.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
@@ -54,12 +55,10 @@ export function parseDocument<S extends z.ZodType>(key: string, bytes: Uint8Arra
 }
 
 function parseJson(key: string, bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
-  } catch {
-    // The parser's message is left out on purpose: it quotes the document, which may have secrets.
+  const json = tryParseJson(bytes, { fatal: true });
+  if (json === undefined)
     throw new NotADocument(`${key} is not JSON in UTF-8`, 'Compare the object with another copy of the vault.');
-  }
+  return json;
 }
 
 /** A known `ledgerhold/<kind>/` with another version number was written by a newer release, and is not damage. */

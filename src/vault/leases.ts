@@ -1,5 +1,5 @@
 import { toCanonicalBytes } from '../core/canonical.ts';
-import { Fence, Instant, NodeName, type Sha256, Slot } from '../core/names.ts';
+import { Fence, NodeName, type Sha256, Slot, toInstant } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import { Lease } from '../core/sets/manifest.ts';
 import { decideSlot, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence } from '../core/sets/slot.ts';
@@ -141,8 +141,8 @@ function buildHeldLease(
     fence: Fence.parse(fence),
     head,
     holder,
-    at: Instant.parse(now.toISOString()),
-    expiresAt: Instant.parse(new Date(now.getTime() + LEASE_SECONDS * 1000).toISOString()),
+    at: toInstant(now),
+    expiresAt: toInstant(new Date(now.getTime() + LEASE_SECONDS * 1000)),
     state: 'held',
   };
 }

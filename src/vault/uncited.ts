@@ -1,3 +1,4 @@
+import { formatCount } from '../core/format-count.ts';
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { isNewerFormat } from './format.ts';
@@ -119,6 +120,6 @@ export async function findNestedVault(vault: Vault): Promise<string | undefined>
 function noteObjects(code: string, about: string, keys: readonly string[], what: string): Finding[] {
   if (keys.length === 0) return [];
   const more = keys.length > MAX_KEYS_SHOWN ? ` and ${keys.length - MAX_KEYS_SHOWN} more` : '';
-  const text = `${keys.length} object${keys.length === 1 ? '' : 's'} ${what} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
+  const text = `${formatCount(keys.length, 'object')} ${what} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
   return [{ level: 'note', code, about, text }];
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import type { Problem } from '../../src/config/problems.ts';
+import type { Problem } from '../../src/config/source-map.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { createCalendar } from '../../src/core/calendar.ts';
-import { buildDailyCron, type Cron, findLastCronStart, toCron } from '../../src/core/cron.ts';
 import { createSchedule } from '../../src/core/schedule.ts';
+import { createCalendar } from '../../src/core/time/calendar.ts';
+import { buildDailyCron, type Cron, findLastCronStart, toCron } from '../../src/core/time/cron.ts';
 
 const MINUTE = 60_000;
 const HOUR = 3600;

@@ -8,8 +8,7 @@ import {
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createLogWindowReader } from '../../src/aws/snapshots/logs.ts';
 import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
-import { Instant } from '../../src/core/names.ts';
-import { formatIsoSeconds } from '../../src/core/restore/points.ts';
+import { formatIsoSeconds, Instant } from '../../src/core/names.ts';
 import { hasSnapshotTags } from '../../src/core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWith } from '../support/emulators/emulator.ts';

@@ -1,5 +1,6 @@
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
+import { withRetry } from '../../io/retry.ts';
 import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
 import {
@@ -10,9 +11,8 @@ import {
   createWrongRegionFault,
 } from './faults.ts';
 
-/** Six tries. The waits between them are at most 0.4, 0.8, 1.6, 3.2 and 6.4 s, and half of that on average. */
-const MAX_ATTEMPTS = 6;
-const FIRST_WAIT_MS = 400;
+/** The longest waits between six tries. On average, a wait is half as long. */
+const MAX_WAITS_MS = [400, 800, 1600, 3200, 6400];
 
 /**
  * Retries a call on transient errors, with exponential backoff. Jitter keeps calls that failed together from retrying
@@ -24,16 +24,20 @@ export async function withS3Retry<T>(
   call: (attempt: number) => Promise<T>,
   shouldRetry: (error: unknown) => boolean = isRetryableS3Error,
 ): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
+  const callUnlessAborted = async (attempt: number) => {
     signal?.throwIfAborted();
     try {
       return await call(attempt);
     } catch (error) {
       signal?.throwIfAborted();
-      if (attempt === MAX_ATTEMPTS || !shouldRetry(error)) throw error;
+      throw error;
     }
-    await pace.wait(pace.random() * FIRST_WAIT_MS * 2 ** (attempt - 1), signal);
-  }
+  };
+  return withRetry(callUnlessAborted, {
+    delays: MAX_WAITS_MS,
+    pause: (milliseconds) => pace.wait(pace.random() * milliseconds, signal),
+    isRetryable: (error) => signal?.aborted !== true && shouldRetry(error),
+  });
 }
 
 const CORRUPTED_IN_TRANSIT_ERRORS = ['BadDigest', 'XAmzContentSHA256Mismatch', 'IncompleteBody'];

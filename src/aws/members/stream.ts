@@ -4,6 +4,7 @@ import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } fro
 import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import { type Part, sendParts } from '../s3/multipart.ts';
+import { MAX_PARTS } from '../s3/part-sizes.ts';
 import { getNewObjectParams, type MemberBucket, type PutRequest, toBase64Digest, toWriteResult } from './bucket.ts';
 import { withS3Retry } from './errors.ts';
 import { completeUpload, withMultipartUpload } from './upload.ts';
@@ -14,7 +15,6 @@ const MEBIBYTE = 1024 * 1024;
 /** S3 accepts 5 GiB in one request, but after a broken connection the whole request must be sent again. */
 export const MAX_SINGLE_PUT_BYTES = 1024 * MEBIBYTE;
 const PART_BYTES = 16 * MEBIBYTE;
-const MAX_PARTS = 10_000;
 
 /**
  * Writes an object unless its key exists, in which case the outcome is `there`. That includes our own single-request

@@ -9,7 +9,7 @@ export const getUploadPartSize = (index: number): number =>
 
 /** Copying 512 MiB between Regions takes seconds. */
 const COPY_PART_BYTES = 512 * MEBIBYTE;
-const MAX_PARTS = 10_000;
+export const MAX_PARTS = 10_000;
 
 /** A part of an object: from byte `start` to `end`, both included. */
 export interface Part {

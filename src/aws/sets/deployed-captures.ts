@@ -1,23 +1,10 @@
 import type { CaptureOrder, Captures } from '../../core/ports.ts';
 import { CaptureFailed, defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { type CaptureTracker, type DeployedSource } from './deployed-source.ts';
 import { createFinishedCaptureTracker } from './lambda-captures.ts';
-
-/** The capture steps that follow `start`, for one kind of source. They need nothing but the handle. */
-export type CaptureTracker = Pick<Captures, 'poll' | 'finish' | 'attest'>;
 
 /** Trackers by kind of source, such as `identities`. */
 export type CaptureTrackers = Readonly<Record<string, CaptureTracker>>;
-
-/** The source of one component. */
-export interface DeployedSource {
-  readonly kind: string;
-  /** The source's location, shown to users and stored in the receipt. Contains no secret. */
-  readonly at: string;
-  /** Like `Captures.start`. Absent if nothing on AWS can capture this source. */
-  readonly start?: (order: CaptureOrder) => Promise<string>;
-  /** The kind of tracker that handles the steps after `start`. Default: `kind`. */
-  readonly end?: string;
-}
 
 /** The tracker kind (`end`) for any source whose capture is already complete when `start` returns. */
 export const ENDED = 'ended';

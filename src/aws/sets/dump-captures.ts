@@ -12,7 +12,8 @@ import {
   NoTaskCapacity,
   ORDER_VARIABLE,
 } from '../../core/sets/dump-task.ts';
-import type { DeployedSource } from './deployed-captures.ts';
+import { withRetry } from '../../io/retry.ts';
+import type { DeployedSource } from './deployed-source.ts';
 import type { DumpHandle } from './dump-tracker.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
@@ -50,7 +51,11 @@ export const createDumpTaskSource = ({ at, database, place }: DumpTaskSource, po
   at,
   start: async (order) => {
     const dumpOrder = buildDumpOrder(order, database, ports);
-    const task = await withCapacityRetry(() => runTask(dumpOrder, place, ports.ecs), ports);
+    const task = await withRetry(() => runTask(dumpOrder, place, ports.ecs), {
+      delays: CAPACITY_BACKOFF_SECONDS,
+      pause: ports.pause ?? sleep,
+      isRetryable: (error) => error instanceof NoTaskCapacity,
+    });
     const { network, node, slot, fence, component } = dumpOrder;
     const startedAt = ports.clock.now().toISOString();
     const handle = { cluster: place.cluster, task, startedAt, of: { network, node, slot, fence, component } };
@@ -60,18 +65,6 @@ export const createDumpTaskSource = ({ at, database, place }: DumpTaskSource, po
 
 /** The waits total 140 s of the step's 5 minutes. Retrying is safe: without capacity, ECS started no task. */
 const CAPACITY_BACKOFF_SECONDS: readonly number[] = [20, 40, 80];
-
-async function withCapacityRetry<T>(start: () => Promise<T>, { pause = sleep }: DumpPorts): Promise<T> {
-  for (const seconds of CAPACITY_BACKOFF_SECONDS) {
-    try {
-      return await start();
-    } catch (error) {
-      if (!(error instanceof NoTaskCapacity)) throw error;
-    }
-    await pause(seconds);
-  }
-  return start();
-}
 
 const sleep = (seconds: number) => setTimeout(seconds * 1000);
 

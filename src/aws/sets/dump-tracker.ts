@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { DescribeTasksCommand, type ECSClient, type Task } from '@aws-sdk/client-ecs';
 import * as z from 'zod';
+import { formatCount } from '../../core/format-count.ts';
 import { Instant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import {
@@ -18,7 +19,7 @@ import { getPollIntervalSeconds } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getRunPrefix } from '../../vault/layout.ts';
 import { readNewestHeartbeat, readResult } from '../../vault/sets/dump-records.ts';
-import type { CaptureTracker } from './deployed-captures.ts';
+import type { CaptureTracker } from './deployed-source.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
 /** Identifies a running dump. The state machine passes it from step to step. */
@@ -168,7 +169,7 @@ function createTaskSilentError({ component, node }: DumpRef, task: string, secon
   const minutes = Math.floor(seconds / 60);
   const since = hasHeartbeat ? 'given no sign of life' : 'not begun';
   return new DumpTaskSilent(
-    `the task that dumps ${component} of ${node} has ${since} for ${minutes} minutes`,
+    `the task that dumps ${component} of ${node} has ${since} for ${formatCount(minutes, 'minute')}`,
     `Look at the task in the ECS console (${task}): it must reach S3, KMS and Secrets Manager from its subnets.`,
   );
 }

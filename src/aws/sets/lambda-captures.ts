@@ -2,7 +2,7 @@ import type { CaptureOrder, Encryption } from '../../core/ports.ts';
 import { type Artifact, Captured } from '../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../core/vault.ts';
 import { storeArtifact } from '../../vault/artifact.ts';
-import type { CaptureTracker, DeployedSource } from './deployed-captures.ts';
+import type { CaptureTracker, DeployedSource } from './deployed-source.ts';
 
 /** Stores bytes compressed and encrypted. */
 export type Store = (bytes: Uint8Array, form: { readonly content: string }) => Promise<Artifact>;

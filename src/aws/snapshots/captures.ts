@@ -2,7 +2,7 @@ import { CreateDBClusterSnapshotCommand, CreateDBSnapshotCommand, type RDSClient
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { buildSnapshotName } from '../../core/deployed-names.ts';
-import { Instant } from '../../core/names.ts';
+import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
 import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
@@ -27,7 +27,7 @@ import { sha256 } from '../../io/digest.ts';
 import { readLongestStall, recordProgress } from '../../vault/copies/seen-progress.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
-import type { CaptureTracker, DeployedSource } from '../sets/deployed-captures.ts';
+import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
 import { describeSnapshot, type SnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { type RdsDeps, type RdsSource, requireUsableSource, translateSnapshotRefusal } from './source.ts';
@@ -85,7 +85,7 @@ async function ensureSnapshotStarted(
     tags,
     key: `${prefix}${component}.snapshot.json`,
     sourceArn: facts.arn,
-    startedAt: Instant.parse((earlier?.createdAt ?? deps.clock.now()).toISOString()),
+    startedAt: toInstant(earlier?.createdAt ?? deps.clock.now()),
     settings: facts.settings,
   };
   if (earlier === undefined) await createSnapshot(handle, deps.rds);

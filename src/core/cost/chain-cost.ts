@@ -1,8 +1,7 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
-import type { CostLine } from './cost.ts';
 import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
-import type { Prices } from './prices.ts';
+import type { CostLine, Prices } from './prices.ts';
 import { walkStates } from './run-calls.ts';
 
 /** The inputs of a chain's cost estimate. */

@@ -3,6 +3,7 @@ import { getPollIntervalSeconds } from '../snapshots/rds.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
 import { countMonthlyRuns, formatCount, MONTH_SECONDS, sum } from './month.ts';
 import type { Prices } from './prices.ts';
+import { type CostLine } from './prices.ts';
 import { type BackupShape, countVaultRequests, listBackupStates } from './run-calls.ts';
 
 /** The inputs of a node's cost estimate. */
@@ -45,13 +46,6 @@ export interface Load {
   readonly deployed?: Deployed | undefined;
   readonly s3: boolean;
   readonly secondRegion: boolean;
-}
-
-export interface CostLine {
-  readonly what: string;
-  /** How the amount is calculated. */
-  readonly how: string;
-  readonly dollars: number;
 }
 
 export interface Cost {

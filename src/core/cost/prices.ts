@@ -84,3 +84,10 @@ export function getRegionPrices(region: string, overrides: Partial<Prices> = {})
     source: `${used}: ${PRICE_SOURCE}${named}`,
   };
 }
+
+export interface CostLine {
+  readonly what: string;
+  /** How the amount is calculated. */
+  readonly how: string;
+  readonly dollars: number;
+}

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { ChainSettings } from '../chain/settings.ts';
 import { LedgerholdError } from '../errors.ts';
 import { MAX_SEQ, NodeName } from '../names.ts';
+import { REGION_NAME } from '../partitions.ts';
 import { CheckReport, Member, MemberFault } from './members.ts';
 import { ReadBack } from './read-back.ts';
 
@@ -14,7 +15,7 @@ export const DestinationRequest = z.strictObject({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/, 'a name of 3 to 63 lower-case letters, digits and hyphens')
     .refine((name) => !/^(xn--|sthree-|amzn-s3-demo-)|--[a-z0-9]+-s3$|-s3alias$/.test(name), 'a name reserved by S3'),
-  region: z.string().regex(/^[a-z]{2}(-[a-z]+)+-\d$/, 'such as eu-central-1'),
+  region: z.string().regex(REGION_NAME, 'such as eu-central-1'),
   /** Without a key, the bucket encrypts with SSE-S3. */
   kmsKey: z
     .string()

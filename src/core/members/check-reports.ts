@@ -1,5 +1,3 @@
-import type { CheckReport } from './members.ts';
-
 /** The test file of the first check is gone from the bucket, so other files may be gone too. */
 export const EMPTIED = 'EMPTIED';
 
@@ -7,7 +5,10 @@ export const EMPTIED = 'EMPTIED';
  * Keeps the fault `EMPTIED` from the last report. A new check finds its own new test file, but that brings back no lost
  * file. Only a new registration ends this fault.
  */
-export function preserveEmptiedFault(before: CheckReport | null, report: CheckReport): CheckReport {
+export function preserveEmptiedFault<Report extends { readonly faults: readonly { readonly name: string }[] }>(
+  before: Report | null,
+  report: Report,
+): Report {
   const faults = [...(before?.faults ?? []), ...report.faults].filter(({ name }) => name === EMPTIED).slice(-1);
   return { ...report, faults: [...faults, ...report.faults.filter(({ name }) => name !== EMPTIED)] };
 }

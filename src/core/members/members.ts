@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
-import { Instant, NetworkName, Sha256 } from '../names.ts';
+import { Instant, NetworkName, Sha256, toInstant } from '../names.ts';
 import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
 import { scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
@@ -152,7 +152,7 @@ export function applyMemberAction(
   }
   if ((action.what === 'ask' || action.what === 'check') && current.destination === null)
     throw createActionRefusedError(before, action);
-  const at = Instant.parse(now.toISOString());
+  const at = toInstant(now);
   switch (action.what) {
     case 'invite':
       return current.state === 'left' ? INITIAL_FIELDS : current;

@@ -1,4 +1,4 @@
-import { Instant } from '../names.ts';
+import { type Instant, toInstant } from '../names.ts';
 
 /** Failures in a row at a member, and the time of the next try. */
 export interface Retry {
@@ -16,10 +16,10 @@ export function scheduleNextRetry(before: Retry | null, now: Date): Retry {
   const failures = (before?.failures ?? 0) + 1;
   return {
     failures,
-    at: Instant.parse(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000).toISOString()),
+    at: toInstant(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000)),
   };
 }
 
 /** Cancels the backoff so that the next delivery retries. Used when a user requests a check. */
 export const scheduleImmediateRetry = (retry: Retry | null, now: Date): Retry | null =>
-  retry === null || Date.parse(retry.at) <= now.getTime() ? retry : { ...retry, at: Instant.parse(now.toISOString()) };
+  retry === null || Date.parse(retry.at) <= now.getTime() ? retry : { ...retry, at: toInstant(now) };

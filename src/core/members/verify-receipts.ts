@@ -85,7 +85,9 @@ function verifyDeliveredObjects(
   deliveredObjects: Set<DeliverableObject>,
   shared: DeliverableIndex,
 ): Finding[] {
-  const [wrong, twice, unknown]: [string[], string[], string[]] = [[], [], []];
+  const wrong: string[] = [];
+  const twice: string[] = [];
+  const unknown: string[] = [];
   for (const { key, size, sha256, kind } of delivered) {
     const listed = shared.objects.get(key);
     if (listed === undefined) unknown.push(key);

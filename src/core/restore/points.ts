@@ -1,11 +1,14 @@
 import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
-import { Instant } from '../names.ts';
+import { formatCount } from '../format-count.ts';
+import { formatIsoSeconds, Instant } from '../names.ts';
 import type { Invariant } from '../sets/positions.ts';
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
 import type { Part, State } from './fit.ts';
 import { buildRestoredInstanceName, type RestorePlan } from './plan.ts';
 import type { LoggedServer, SelfHostedServer } from './server-steps.ts';
+
+export { formatIsoSeconds } from '../names.ts';
 
 /** A database in RDS, by its identifier. */
 export interface LogSource {
@@ -64,7 +67,7 @@ const MAX_CLOCK_SKEW_MS = 30_000;
 export function assertClockMatchesRds(now: number, { now: there }: LogWindow): void {
   const off = Math.abs(now - there);
   if (off <= MAX_CLOCK_SKEW_MS) return;
-  const by = off < 120_000 ? `${Math.round(off / 1000)} seconds` : `${Math.round(off / 60_000)} minutes`;
+  const by = off < 120_000 ? `${formatCount(Math.round(off / 1000), 'second')}` : `${Math.round(off / 60_000)} minutes`;
   throw new ClockOff(`${by} ${now < there ? 'behind' : 'ahead of'}`);
 }
 
@@ -75,7 +78,7 @@ export interface ClockRange {
 }
 
 export const ClocksApart = defineError('ClocksApart', 'refused', (source: string, reader: string, seconds: number) => [
-  `the clock of ${source} is ${seconds} seconds ahead of that of ${reader}: restored to the same time, it would be behind`,
+  `the clock of ${source} is ${formatCount(seconds, 'second')} ahead of that of ${reader}: restored to the same time, it would be behind`,
   `Correct the clocks. Their logs so far still differ: plan with --apart ${seconds + APART_SECONDS}.`,
 ]);
 
@@ -157,8 +160,6 @@ const intersect = (some: readonly Range[], others: readonly Range[]): Range[] =>
     .filter(({ from, to }) => from <= to);
 
 const formatRange = ({ from, to }: Range): string => `from ${formatIsoSeconds(from)} to ${formatIsoSeconds(to)}`;
-
-export const formatIsoSeconds = (time: number): string => new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /**
  * Adds its point in time to each part, before its sets. `notAfter`: nothing that moves may be newer. The restore takes the

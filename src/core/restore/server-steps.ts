@@ -1,6 +1,6 @@
+import { formatIsoSeconds } from '../names.ts';
 import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
 import type { Command } from './plan.ts';
-import { formatIsoSeconds } from './points.ts';
 
 /** The base backup that a server's recovery begins with, and where it stops. */
 export interface Recovery {

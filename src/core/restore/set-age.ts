@@ -1,5 +1,4 @@
 import { type Invariant, toKnownReading } from '../sets/positions.ts';
-import type { ChooseSetOptions } from './choose-set.ts';
 import { areCompared, type Part, type State } from './fit.ts';
 
 /** Warn at this fraction of the age limit. With a limit of 30 days, that leaves 6 days to make a new set. */
@@ -15,11 +14,7 @@ export interface SetAge {
 }
 
 /** Compares the age of a state with the limit. An unreadable date counts as too old. */
-export function classifySetAge(
-  takenAt: string,
-  now: Date,
-  { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>,
-): SetAge {
+export function classifySetAge(takenAt: string, now: Date, { maxAgeDays }: { readonly maxAgeDays: number }): SetAge {
   const age = (now.getTime() - Date.parse(takenAt)) / DAY_MS;
   const state = age < maxAgeDays * WARNING_FRACTION ? 'young' : age <= maxAgeDays ? 'aging' : 'old';
   return { state, days: age, limitDays: maxAgeDays };

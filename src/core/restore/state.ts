@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { tryParseJson } from '../json.ts';
 import { Instant, Sha256 } from '../names.ts';
 import { LeftOut } from './left-out.ts';
 
@@ -36,12 +37,7 @@ export type RestoreMark = z.infer<typeof RestoreMark>;
 /** Reads the mark in a comment. Undefined for any other comment. */
 export function parseRestoreMark(comment: string | null | undefined): RestoreMark | undefined {
   if (comment === null || comment === undefined || !comment.startsWith('{')) return undefined;
-  try {
-    return RestoreMark.safeParse(JSON.parse(comment)).data;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return RestoreMark.safeParse(tryParseJson(comment)).data;
 }
 
 export interface ListedDatabase {

@@ -59,7 +59,8 @@ export function buildTimeline(
   /** Maps each ancestor branch of the state at `time` to the point where the history left that branch. */
   const buildAncestorPath = (time: number): ReadonlyMap<number, Branch> => {
     const path = new Map<number, Branch>();
-    let [branch, end]: [number, Branch] = [getBranchIndex(time), { at: time }];
+    let branch: number = getBranchIndex(time);
+    let end: Branch = { at: time };
     for (;;) {
       path.set(branch, end);
       const branchStart = branchStarts[branch - 1];

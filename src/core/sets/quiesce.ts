@@ -1,3 +1,4 @@
+import { formatCount } from '../format-count.ts';
 import { areReadingsConsistent, type Reading } from './positions.ts';
 import { defineCaptureFailure } from './receipts.ts';
 
@@ -24,14 +25,17 @@ export function assertNoWrites(component: string, before: WriteActivity, after: 
     throw new NotQuiet(component, 'the server does not say how many rows were changed');
   }
   if (before.rowsChanged !== after.rowsChanged) {
-    throw new NotQuiet(component, `${Math.abs(after.rowsChanged - before.rowsChanged)} rows were changed`);
+    throw new NotQuiet(
+      component,
+      `${formatCount(Math.abs(after.rowsChanged - before.rowsChanged), 'row was', 'rows were')} changed`,
+    );
   }
   if (!areReadingsConsistent(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
 }
 
 /** An RDS snapshot took too long while the writers were stopped, so they are started again. */
 export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external', (what: string, minutes: number) => [
-  `the snapshot of ${what} was not available after ${minutes} minutes, and the writers cannot stay stopped any longer; no set was made`,
+  `the snapshot of ${what} was not available after ${formatCount(minutes, 'minute')}, and the writers cannot stay stopped any longer; no set was made`,
   'Run the backup again when RDS has finished it: the next snapshot has only what has changed since, and takes less time.',
 ]);
 

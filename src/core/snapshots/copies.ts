@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { buildSnapshotCopyId } from '../deployed-names.ts';
 import { defineError } from '../errors.ts';
+import { formatCount } from '../format-count.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import type { SnapshotQuotas } from './quota.ts';
 import { MAX_SNAPSHOT_SECONDS } from './rds.ts';
@@ -174,7 +175,7 @@ function listDifferingTags(tags: CopyOrder['tags'], found: CopyOrder['tags']): s
 export function assertCopyNotStuck(id: string, seconds: number): void {
   if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotNotCopied(
-    `copy ${id} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
+    `copy ${id} is not available ${formatCount(Math.floor(seconds / 60), 'minute')} after it was requested`,
     'Check it in RDS. If it is stuck, delete it: it is made again within an hour.',
   );
 }
@@ -199,7 +200,7 @@ export function assertCopyLagWithinLimit(what: string, sealedAt: string, now: Da
   const seconds = (now.getTime() - Date.parse(sealedAt)) / 1000;
   if (seconds <= MAX_COPY_LAG_SECONDS) return;
   throw new SnapshotNotCopied(
-    `${what} was sealed ${Math.floor(seconds / 3600)} hours ago, but its copy does not exist yet`,
+    `${what} was sealed ${formatCount(Math.floor(seconds / 3600), 'hour')} ago, but its copy does not exist yet`,
     'Check whether copies are as fast as snapshots: RDS copies the snapshots of one database one after the other.',
   );
 }

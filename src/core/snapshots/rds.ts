@@ -1,4 +1,5 @@
 import { defineError } from '../errors.ts';
+import { formatCount } from '../format-count.ts';
 import { defineCaptureFailure } from '../sets/receipts.ts';
 
 /** RDS did not answer, or cannot answer now: throttling, 5xx, the network. */
@@ -120,7 +121,7 @@ export const STALL_WARNING_SECONDS = 45 * 60;
 export function assertSnapshotNotStuck(snapshot: string, seconds: number): void {
   if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotFailed(
-    `snapshot ${snapshot} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
+    `snapshot ${snapshot} is not available ${formatCount(Math.floor(seconds / 60), 'minute')} after it was requested`,
     'Check it in RDS, and delete it if it is stuck. The next run makes a new one.',
   );
 }

@@ -1,6 +1,7 @@
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { types } from 'node:util';
 import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
+import { getErrorCode } from '../../core/errors.ts';
 import { CompressionDamaged } from '../file-errors.ts';
 import { type ByteReader, createByteReader } from './byte-reader.ts';
 import { readGzipHeader, verifyGzipTrailer } from './gzip-members.ts';
@@ -84,4 +85,4 @@ async function* runDecompressor(source: AsyncIterable<Uint8Array>, decompress: T
 }
 
 const isCodecError = (error: unknown): error is Error =>
-  types.isNativeError(error) && 'code' in error && /^(?:Z_|ZSTD_)/.test(String(error.code));
+  types.isNativeError(error) && /^(?:Z_|ZSTD_)/.test(getErrorCode(error) ?? '');

@@ -1,5 +1,6 @@
 import { defineError } from '../../core/errors.ts';
 import type { ByteReader } from './byte-reader.ts';
+import { computeTarChecksum, countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from './tar-header.ts';
 
 /** A tar archive is incomplete, has changed, or is followed by other bytes. */
 export const ArchiveDamaged = defineError('ArchiveDamaged', 'violation', (what: string) => [
@@ -18,11 +19,10 @@ interface TarFile {
   readonly bytes: AsyncGenerator<Uint8Array>;
 }
 
-const BLOCK_BYTES = 512;
 const MAX_NAME_BYTES = 64 * 1024;
 
 export const isTar = (head: Buffer): boolean =>
-  head.length >= BLOCK_BYTES && head.toString('latin1', 257, 262) === 'ustar';
+  head.length >= TAR_BLOCK_BYTES && head.toString('latin1', 257, 262) === 'ustar';
 
 /**
  * Yields the files in a tar archive (POSIX.1 `pax`, and GNU long names), and rejects any other entry. Libraries skip
@@ -33,9 +33,9 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
   let next: { name?: string; size?: number } = {};
   for (;;) {
     const at = input.getOffset();
-    const head = await input.read(BLOCK_BYTES, 'the header of an entry');
+    const head = await input.read(TAR_BLOCK_BYTES, 'the header of an entry');
     if (isZero(head)) return assertArchiveEnd(input);
-    const { name: headerName, size: headerSize, type } = parseEntryHeader(head, at);
+    const { path: headerName, size: headerSize, type } = parseEntryHeader(head, at);
     const { name = headerName, size = headerSize } = next;
     if (type === 'x' || type === 'L') {
       if (size > MAX_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
@@ -54,7 +54,7 @@ export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> 
       await bytes.return(undefined);
       for await (const _ of input.readChunks(end - input.getOffset(), `the file ${name}`)) continue;
     }
-    const padding = await input.read((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES, 'an entry');
+    const padding = await input.read(countTarPadding(size), 'an entry');
     if (!isZero(padding)) throw new ArchiveDamaged(`byte ${at}: unexpected bytes follow the tar entry ${name}`);
   }
 }
@@ -64,36 +64,23 @@ const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0)
 /** A second empty block ends the archive. Only zeros may follow. */
 async function assertArchiveEnd(input: ByteReader): Promise<void> {
   const at = input.getOffset();
-  await input.peek(BLOCK_BYTES, 'its end');
+  await input.peek(TAR_BLOCK_BYTES, 'its end');
   while (await input.hasMore()) {
-    const rest = await input.peekAtMost(BLOCK_BYTES);
+    const rest = await input.peekAtMost(TAR_BLOCK_BYTES);
     if (!isZero(rest)) throw new ArchiveDamaged(`byte ${at}: other bytes follow the end of the tar archive`);
     await input.read(rest.length, 'its end');
   }
 }
 
-interface Entry {
-  readonly name: string;
-  readonly size: number;
-  readonly type: string;
-}
-
-function parseEntryHeader(head: Buffer, at: number): Entry {
-  const text = (from: number, length: number) => head.toString('utf8', from, from + length).replace(/\0.*$/s, '');
-  const readOctal = (from: number, length: number) => {
-    const digits = /^ *([0-7]+)[ \0]*$/.exec(head.toString('latin1', from, from + length))?.[1];
-    if (digits === undefined) throw new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
-    return Number.parseInt(digits, 8);
-  };
-  // The checksum is computed with its own field filled with spaces.
-  const sum = head.reduce((all, byte, n) => all + (n >= 148 && n < 156 ? 32 : byte), 0);
-  if (readOctal(148, 8) !== sum) throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
-  // GNU tar stores timestamps where ustar has the path prefix.
-  const prefix = head.toString('latin1', 257, 263) === 'ustar\0' ? text(345, 155) : '';
-  const type = String.fromCharCode(head.readUInt8(156)).replace('\0', '0');
-  // GNU tar writes sizes of 8 GiB and more in binary instead of octal.
-  const size = (head.readUInt8(124) & 0x80) === 0 ? readOctal(124, 12) : head.readUIntBE(130, 6);
-  return { name: prefix === '' ? text(0, 100) : `${prefix}/${text(0, 100)}`, size, type };
+/** Accepts only a well-formed header that matches its checksum. */
+function parseEntryHeader(head: Buffer, at: number): TarHeader {
+  const header = parseTarHeader(head);
+  const createMalformedError = () => new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
+  if (Number.isNaN(header.checksum)) throw createMalformedError();
+  if (header.checksum !== computeTarChecksum(head))
+    throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
+  if (Number.isNaN(header.size)) throw createMalformedError();
+  return { ...header, type: header.type || '0' };
 }
 
 /** The `pax` keys allowed besides `path` and `size`. They do not affect the content of a block file. */

@@ -1,9 +1,9 @@
-import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isNativeError } from 'node:util/types';
-import { openLargePipe } from '../large-pipe.ts';
+import { killGroup, spawnDetached, waitAtMost } from '../process/child.ts';
+import { openLargePipe } from '../process/large-pipe.ts';
 
 /** How a program ended, with the tail of its standard error. */
 export interface ProgramEnd {
@@ -34,6 +34,9 @@ export interface Command {
   readonly environment: NodeJS.ProcessEnv;
   /** A file descriptor that the program can open as `INHERITED_FILE`. */
   readonly file?: number;
+  readonly cwd?: string;
+  /** Default: this process's user. */
+  readonly owner?: { readonly uid?: number; readonly gid?: number };
 }
 
 export const INHERITED_FILE = '/dev/fd/3';
@@ -44,6 +47,30 @@ export function startProgram(command: Command): Program {
   if (stdin === null || stdout === null) throw new TypeError('a child without the pipes that were asked for');
   const ended = waitForExit(child);
   return { stdin, stdout, ended, stop: () => stopChild(child, ended) };
+}
+
+export interface RunOptions {
+  readonly input?: string | Uint8Array | undefined;
+  /** Stops the program. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
+export async function runProgram(
+  command: Command,
+  { input, signal }: RunOptions = {},
+): Promise<ProgramEnd & { readonly stdout: Buffer }> {
+  signal?.throwIfAborted();
+  const program = startProgram(command);
+  const stop = () => void program.stop();
+  signal?.addEventListener('abort', stop, { once: true });
+  const chunks: Buffer[] = [];
+  program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
+  program.stdin.end(input);
+  const end = await program.ended;
+  signal?.removeEventListener('abort', stop);
+  signal?.throwIfAborted();
+  return { ...end, stdout: Buffer.concat(chunks) };
 }
 
 export async function startLargeProgram(command: Command): Promise<LargeProgram> {
@@ -65,16 +92,10 @@ export async function startLargeProgram(command: Command): Promise<LargeProgram>
   }
 }
 
-function spawnChild(
-  { argv: [program = '', ...args], environment, file }: Command,
-  stdout: 'pipe' | number,
-): ChildProcess {
+/** The child has its own process group, so that the children of a wrapper can be stopped too. */
+function spawnChild({ argv, environment, file, cwd, owner }: Command, stdout: 'pipe' | number): ChildProcess {
   const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
-  // A separate process group, so that the children of a wrapper end too.
-  const child = spawn(program, args, { env: environment, detached: true, stdio });
-  // Ignore write errors: a program that exits early closes its input, and its status gives the reason.
-  child.stdin?.on('error', () => undefined);
-  return child;
+  return spawnDetached(argv, { ...owner, cwd, env: environment, stdio });
 }
 
 /** Only the tail of standard error is retained, because the last lines say what failed. */
@@ -96,23 +117,12 @@ async function waitForExit(child: ChildProcess): Promise<ProgramEnd> {
 const STOP_TIMEOUT_MS = 5000;
 
 async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
-  killGroup(child, 'SIGTERM');
+  const isRunning = () => child.exitCode === null && child.signalCode === null;
+  if (isRunning()) killGroup(child, 'SIGTERM');
   // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
-  const abort = new AbortController();
-  const timeout = sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined);
-  await Promise.race([ended, timeout]);
-  abort.abort();
-  killGroup(child, 'SIGKILL');
+  await waitAtMost(ended, STOP_TIMEOUT_MS);
+  if (isRunning()) killGroup(child, 'SIGKILL');
   await ended;
-}
-
-function killGroup(child: ChildProcess, signal: NodeJS.Signals): void {
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  try {
-    process.kill(-child.pid, signal);
-  } catch {
-    // The process has already exited, but its exit event has not arrived yet.
-  }
 }

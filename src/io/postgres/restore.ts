@@ -64,22 +64,6 @@ async function* countBytes(
   }
 }
 
-/** Opens a dump and restores it like `restoreOpenedDump`. */
-export async function restoreDump(
-  source: PostgresSource,
-  database: string,
-  content: string,
-  dump: AsyncIterable<Uint8Array>,
-  options: RestoreOptions,
-): Promise<LeftOut[]> {
-  const opened = await openDump(content, dump, options);
-  try {
-    return await restoreOpenedDump(source, database, opened, options);
-  } finally {
-    await opened.close();
-  }
-}
-
 /**
  * Restores a dump into `database`, which must be empty. Objects retain their original owners, as far as the source's
  * user is allowed to assign them. Resolves to what was left out. Rejects with the error of the dump,

@@ -1,11 +1,8 @@
-import { execFile } from 'node:child_process';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { defineError } from '../../core/errors.ts';
 import { listCachedToolFolders } from './packages/cache.ts';
-
-const execFileAsync = promisify(execFile);
+import { runProgram } from './program.ts';
 
 /** A program of PostgreSQL is missing, or has the wrong version. */
 export const NoPostgresTools = defineError('NoPostgresTools', 'usage');
@@ -98,9 +95,11 @@ async function readToolVersion(folder: string, programs: readonly string[]): Pro
   try {
     const [there] = await Promise.all(programs.map((each) => stat(join(folder, each))));
     const key = `${program} ${there?.ctimeMs}`;
-    const version = versionCache.get(key) ?? extractVersion((await execFileAsync(program, ['--version'])).stdout);
-    versionCache.set(key, version);
-    return version;
+    if (!versionCache.has(key)) {
+      const { status, stdout } = await runProgram({ argv: [program, '--version'], environment: process.env });
+      if (status === 0) versionCache.set(key, extractVersion(stdout.toString()));
+    }
+    return versionCache.get(key);
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
+import { getErrorCode } from '../../core/errors.ts';
 
 /** Whether a process holds an fcntl lock on the file. */
 export const isLocked = async (path: string): Promise<boolean> => (await findLockHolder(path)) !== undefined;
@@ -34,6 +35,6 @@ async function hasFileOpen(pid: string, path: string): Promise<boolean> {
     }
     return false;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== 'ENOENT';
+    return getErrorCode(error) !== 'ENOENT';
   }
 }

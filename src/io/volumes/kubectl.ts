@@ -1,7 +1,7 @@
-import { text } from 'node:stream/consumers';
 import type * as z from 'zod';
+import { tryParseJson } from '../../core/json.ts';
 import { toPrintableLine } from '../../core/printable.ts';
-import { startProgram } from '../postgres/program.ts';
+import { runProgram } from '../postgres/program.ts';
 import { KubectlFailed } from './errors.ts';
 
 export interface Cluster {
@@ -45,26 +45,7 @@ async function runKubectl(
   input?: unknown,
   signal?: AbortSignal,
 ): Promise<string> {
-  signal?.throwIfAborted();
-  const program = startProgram({ argv, environment });
-  const stop = () => void program.stop();
-  signal?.addEventListener('abort', stop, { once: true });
-  try {
-    program.stdin.end(input === undefined ? '' : JSON.stringify(input));
-    const answer = await text(program.stdout);
-    const { status, stderr: said } = await program.ended;
-    signal?.throwIfAborted();
-    if (status === 0) return answer;
-    throw new KubectlFailed(argv.join(' '), toPrintableLine(said.split('\n').at(-1) || `it exited with ${status}`));
-  } finally {
-    signal?.removeEventListener('abort', stop);
-  }
-}
-
-function tryParseJson(answer: string): unknown {
-  try {
-    return JSON.parse(answer);
-  } catch {
-    return undefined;
-  }
+  const { status, stdout, stderr } = await runProgram({ argv, environment }, { input: JSON.stringify(input), signal });
+  if (status === 0) return stdout.toString();
+  throw new KubectlFailed(argv.join(' '), toPrintableLine(stderr.split('\n').at(-1) || `it exited with ${status}`));
 }

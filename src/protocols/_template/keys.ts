@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { CaptureFailed } from '../../core/sets/receipts.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
@@ -41,17 +42,7 @@ const ExportKeysResponse = z.object({ result: z.object({ node: z.string(), keys:
 
 /** Reads which node owns the keys. Error messages never contain key material. */
 export function parseKeysReading(bytes: Uint8Array): Reading {
-  const answer = ExportKeysResponse.safeParse(parseJson(bytes));
+  const answer = ExportKeysResponse.safeParse(tryParseJson(bytes));
   if (!answer.success) return { status: 'unknown', reason: 'the node’s answer has no keys' };
   return { status: 'known', role: 'keys', identity: answer.data.result.node, counters: [] };
 }
-
-function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
-}
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
 import { type Party, parseUsersDocument, toUsersReading, USERS_CONTENT, type UsersDocument } from './document.ts';
@@ -101,5 +101,3 @@ const buildReceiptNotes = ({ users, parties, packages, identityProviders }: User
   packages: String(packages.length),
   identityProviders: String(identityProviders.length),
 });
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { tryParseJson } from '../../core/json.ts';
 import { Instant } from '../../core/names.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { UsersDamaged } from './errors.ts';
@@ -45,7 +46,7 @@ export type UsersDocument = z.infer<typeof UsersDocument>;
 
 /** Throws `UsersDamaged`. */
 export function parseUsersDocument(bytes: Uint8Array): UsersDocument {
-  const parsed = UsersDocument.safeParse(parseJson(bytes));
+  const parsed = UsersDocument.safeParse(tryParseJson(bytes));
   if (parsed.success) return parsed.data;
   throw new UsersDamaged(parsed.error.issues[0]?.path.join('.') || 'it is not a document of this kind');
 }
@@ -64,13 +65,5 @@ export function parseUsersReading(bytes: Uint8Array): Reading {
   } catch (error) {
     if (error instanceof UsersDamaged) return { status: 'unknown', reason: error.message };
     throw error;
-  }
-}
-
-function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
   }
 }

@@ -1,10 +1,11 @@
 import * as z from 'zod';
+import { tryParseJson } from '../../core/json.ts';
 import { toPrintableLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { createTokenProvider, type TokenProvider } from '../../io/oauth.ts';
 import type { NodePorts } from '../fetched.ts';
 import { toAuth } from '../login.ts';
-import { type RetryTiming, systemRetryTiming, withRetry } from '../retry.ts';
+import { type RetryTiming, systemRetryTiming, withNetworkRetry } from '../retry.ts';
 import { LedgerApiFailed, LedgerApiRefused, NotLedgerApi } from './errors.ts';
 import type { CantonUsersNode } from './schema.ts';
 
@@ -63,10 +64,10 @@ export function createLedgerApi(
     if (status === 401 || status === 403) throw new LedgerApiRefused(formatEndpoint(path), status);
     // The participant is starting or overloaded. It has not run the request, so a retry is safe.
     if (status === 429 || status >= 502) throw new RpcUnavailable(formatEndpoint(path), `HTTP ${status}`);
-    return { status, json: parseJson(response.body) };
+    return { status, json: tryParseJson(response.body) };
   }
 
-  const sendWithRetry = (path: string, body?: object) => withRetry(retryOptions, signal, () => send(path, body));
+  const sendWithRetry = (path: string, body?: object) => withNetworkRetry(retryOptions, signal, () => send(path, body));
 
   const formatEndpoint = (path: string): string => base + path.replace(/\?.*/, '');
 
@@ -135,12 +136,4 @@ function withTokenCache(bearer: TokenProvider, now: () => Date): TokenProvider {
     cached = { token, until: now().getTime() + TOKEN_CACHE_MS };
     return token;
   };
-}
-
-function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
 }

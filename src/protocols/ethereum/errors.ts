@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../core/errors.ts';
+import { defineError, LedgerholdError } from '../../core/errors.ts';
 
 /** The bytes are not canonical RLP, or do not have the expected form. */
 export class RlpInvalid extends LedgerholdError {
@@ -15,40 +15,31 @@ export class RlpInvalid extends LedgerholdError {
 }
 
 /** A block does not match its own header. */
-export class BlockDamaged extends LedgerholdError {
-  override readonly name = 'BlockDamaged';
-  readonly kind = 'violation';
-  constructor(what: string) {
-    super(what, 'Fetch the block again, or use another copy of the file.');
-  }
-}
+export const BlockDamaged = defineError('BlockDamaged', 'violation', (what: string) => [
+  what,
+  'Fetch the block again, or use another copy of the file.',
+]);
 
 /** A block does not follow the one before it, or the expected one. */
-export class ChainBroken extends LedgerholdError {
-  override readonly name = 'ChainBroken';
-  readonly kind = 'violation';
-  constructor(what: string) {
-    super(what, 'Give every file of the history once, in order. If that does not help, use another copy of this one.');
-  }
-}
+export const ChainBroken = defineError('ChainBroken', 'violation', (what: string) => [
+  what,
+  'Give every file of the history once, in order. If that does not help, use another copy of this one.',
+]);
+export type ChainBroken = InstanceType<typeof ChainBroken>;
 
 /** A file of blocks is empty, incomplete or damaged. */
-export class ChainFileDamaged extends LedgerholdError {
-  override readonly name = 'ChainFileDamaged';
-  readonly kind = 'violation';
-  constructor(what: string, options?: ErrorOptions) {
-    super(what, 'Use another copy of the file, or export its range again.', options);
-  }
-}
+export const ChainFileDamaged = defineError('ChainFileDamaged', 'violation', (what: string, options?: ErrorOptions) => [
+  what,
+  'Use another copy of the file, or export its range again.',
+  options,
+]);
 
 /** It is unclear which hash rule applies to a header, and no later block's parent hash settles it. */
-export class HashRuleUnclear extends LedgerholdError {
-  override readonly name = 'HashRuleUnclear';
-  readonly kind = 'unknown';
-  constructor(what: string) {
-    super(what, 'Also give the next file, or the hash with --expect-head.');
-  }
-}
+export const HashRuleUnclear = defineError('HashRuleUnclear', 'unknown', (what: string) => [
+  what,
+  'Also give the next file, or the hash with --expect-head.',
+]);
+export type HashRuleUnclear = InstanceType<typeof HashRuleUnclear>;
 
 /** Describes an IBFT or QBFT block whose extraData has an unknown format. */
 export const describeUncertainHash = (number: number): string =>

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { formatCount } from '../../core/format-count.ts';
 import { ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainFileReport, ChainProblem } from './report.ts';
 
@@ -70,7 +71,7 @@ function findLinkProblems(
   if (last === undefined || first === undefined) return [];
   if (first.number !== last.number + 1) {
     const missing = first.number - last.number - 1;
-    const gap = missing > 0 ? `${missing} blocks are missing before it: ` : '';
+    const gap = missing > 0 ? `${formatCount(missing, 'block is', 'blocks are')} missing before it: ` : '';
     return [new ChainBroken(`${gap}it begins with block ${first.number}, but ${file} ends with block ${last.number}`)];
   }
   if (last.hashes.some(({ hash }) => hash === first.parentHash)) return [];

@@ -1,14 +1,9 @@
 import { ComponentName, NodeName } from '../../core/names.ts';
 import type { SetNode } from '../node-schema.ts';
-import type { EthereumNode } from './schema.ts';
-
-const SUFFIX = '-tessera';
+import { type EthereumNode, PAYLOAD_NODE_SUFFIX } from './schema.ts';
 
 /** Returns the node name under which a chain's Tessera database (its private payloads) is backed up. */
-export const toPayloadNodeName = (chain: string): string => `${chain}${SUFFIX}`;
-
-/** Leaves room for the `-tessera` suffix within the 24 characters of a node name. */
-export const MAX_CHAIN_NAME_LENGTH = 24 - SUFFIX.length;
+export const toPayloadNodeName = (chain: string): string => `${chain}${PAYLOAD_NODE_SUFFIX}`;
 
 /**
  * The Tessera database of a chain as its own node: its sets have their own name, and it is captured after the chain.

@@ -1,9 +1,13 @@
 import * as z from 'zod';
 import { BLOCKS_PER_FILE, FileCompression } from '../../core/chain/chain.ts';
 import { ComponentName } from '../../core/names.ts';
-import { common, Postgres } from '../node-schema.ts';
-import { MAX_CHAIN_NAME_LENGTH } from './payloads.ts';
+import { common, Postgres } from '../node-fields.ts';
 import { getAddressKey, rpcNode } from './rpc-schema.ts';
+
+export const PAYLOAD_NODE_SUFFIX = '-tessera';
+
+/** Leaves room for the suffix within the 24 characters of a node name. */
+const MAX_CHAIN_NAME_LENGTH = 24 - PAYLOAD_NODE_SUFFIX.length;
 
 /** How restores and drills import the chain. */
 const ChainRestoreConfig = z.strictObject({

@@ -1,12 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
+import { describeFileError } from '../../io/file-errors.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { HsmSecretOfOtherNode, HsmSecretUnusable, RecoveryUnreadable } from './errors.ts';
 import { parseRecoveryReading, RECOVERY_CONTENT } from './recovery.ts';
-import { createLightningRpc, getErrorCode, type LightningRpc, MethodMissing } from './rpc.ts';
+import { createLightningRpc, type LightningRpc, MethodMissing } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat, parseSecretReading, SECRET_CONTENT } from './secret.ts';
 
@@ -40,7 +41,7 @@ async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPort
   const path = join(folder, 'hsm_secret');
   const { id, version } = await rpc('getinfo', {}, Info);
   const bytes = await readFile(path).catch((error: unknown) => {
-    throw new HsmSecretUnusable(path, getErrorCode(error));
+    throw new HsmSecretUnusable(path, describeFileError(error));
   });
   try {
     const form = detectSecretFormat(bytes);
@@ -90,7 +91,5 @@ async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPo
 }
 
 const createReadErrorHandler = (path: string) => (error: unknown) => {
-  throw new RecoveryUnreadable(path, getErrorCode(error));
+  throw new RecoveryUnreadable(path, describeFileError(error));
 };
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

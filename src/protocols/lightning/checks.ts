@@ -2,10 +2,11 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { formatBytes } from '../../core/format-bytes.ts';
+import { describeFileError } from '../../io/file-errors.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { Info } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
-import { createLightningRpc, getErrorCode } from './rpc.ts';
+import { createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat } from './secret.ts';
 
@@ -17,7 +18,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
     const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, Info);
     const path = join(folder, 'hsm_secret');
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw new HsmSecretUnusable(path, getErrorCode(error));
+      throw new HsmSecretUnusable(path, describeFileError(error));
     });
     const form = detectSecretFormat(bytes);
     const owner = deriveNodeId(bytes);
@@ -77,7 +78,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
   run: async ({ name, folder }) => {
     const spool = join(folder, 'ledgerhold-spool');
     const names = await readdir(spool, { recursive: true }).catch((error: unknown) => {
-      if (getErrorCode(error) === 'ENOENT') return [];
+      if (describeFileError(error) === 'ENOENT') return [];
       throw error;
     });
     // The plugin may delete a spool file between the listing and the `stat`.

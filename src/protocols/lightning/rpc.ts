@@ -1,8 +1,9 @@
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { types } from 'node:util';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { describeFileError } from '../../io/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
 import type { LightningNode } from './schema.ts';
 
@@ -32,7 +33,7 @@ export function createLightningRpc({ folder }: Pick<LightningNode, 'folder'>, si
       JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }),
       signal,
     );
-    const response = RpcResponse.safeParse(parseJson(text));
+    const response = RpcResponse.safeParse(tryParseJson(text));
     if (!response.success) throw new LightningSilent(socket, `its answer to ${method} is not JSON-RPC`);
     if ('error' in response.data) {
       const { code, message } = response.data.error;
@@ -64,7 +65,7 @@ async function sendRequest(path: string, request: string, signal: AbortSignal): 
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof LightningSilent) throw error;
-    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : getErrorCode(error));
+    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : describeFileError(error));
   } finally {
     socket.destroy();
   }
@@ -74,15 +75,3 @@ function endsWithEmptyLine(parts: readonly Buffer[]): boolean {
   const end = Buffer.concat(parts.slice(-2)).subarray(-2);
   return end.toString('latin1') === '\n\n';
 }
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns the system error code, such as ENOENT, or a generic text if there is none. */
-export const getErrorCode = (error: unknown): string =>
-  types.isNativeError(error) && 'code' in error ? String(error.code) : 'it cannot be read';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
 import { readTip, selectMiners } from './chain.ts';
@@ -108,5 +108,3 @@ async function readNetworkNotes(
   const twin = await findKeyUsedByOtherNode(node, handshakes, new Set(keys.map(({ address }) => address)), ports);
   return { peers: String(handshakes.peers.length), ...(twin !== undefined && { twin }) };
 }
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

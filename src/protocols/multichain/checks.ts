@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { describeDamage, describeDumpOnDisk } from './health/risks.ts';
@@ -89,9 +90,9 @@ function compareWithNewestSet(
     text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
-  if (keys < had) return [reportLoss(`${keys} private keys`, had)];
+  if (keys < had) return [reportLoss(`${formatCount(keys, 'private key')}`, had)];
   const fresh = addresses - had - watchOnly - scripts;
-  if (fresh < 0) return [reportLoss(`${addresses} addresses`, addresses - fresh)];
+  if (fresh < 0) return [reportLoss(`${formatCount(addresses, 'address', 'addresses')}`, addresses - fresh)];
   if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
   return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];

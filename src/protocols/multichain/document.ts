@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { tryParseJson } from '../../core/json.ts';
 import type { Counter, Reading } from '../../core/sets/positions.ts';
 import { sha256 } from '../../io/digest.ts';
 import { derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';
@@ -64,7 +65,7 @@ export type KeysDocument = z.infer<typeof KeysDocument>;
 
 /** Throws `KeysDamaged` unless every key and script matches its address. Error messages never contain a key. */
 export function parseKeysDocument(bytes: Uint8Array): KeysDocument {
-  const parsed = KeysDocument.safeParse(parseJson(bytes));
+  const parsed = KeysDocument.safeParse(tryParseJson(bytes));
   if (!parsed.success)
     throw new KeysDamaged(`${parsed.error.issues[0]?.path.join('.') || 'the whole'} is not as written`);
   const { keys, scripts, parameters } = parsed.data;
@@ -124,13 +125,4 @@ export function toKeysReading({
       ...(copied.length === 0 ? [] : [buildCopiedKeysCounter(copied, 'dumpprivkey')]),
     ],
   };
-}
-
-function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    // Drop the parser's error: it quotes the document, which contains private keys.
-    return undefined;
-  }
 }

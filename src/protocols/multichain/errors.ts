@@ -1,4 +1,5 @@
 import { defineError } from '../../core/errors.ts';
+import { formatCount } from '../../core/format-count.ts';
 
 export const NodeStarting = defineError('NodeStarting', 'external', (node: string, phase: string) => [
   `${node} is still starting: ${phase}`,
@@ -41,7 +42,7 @@ export const KeyOfOtherAddress = defineError('KeyOfOtherAddress', 'violation', (
 ]);
 
 export const NoPrivateKeys = defineError('NoPrivateKeys', 'violation', (node: string, addresses: number) => [
-  `the wallet of ${node} lists ${addresses} addresses and has no private key; nothing was stored`,
+  `the wallet of ${node} lists ${formatCount(addresses, 'address', 'addresses')} and has no private key; nothing was stored`,
   'If users hold the keys elsewhere, there is nothing here to back up: remove the node from the config. If not, look for its wallet.dat: without it a node starts, lists every address, and owns none. Then restore the keys.',
 ]);
 

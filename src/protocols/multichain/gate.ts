@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import type { StoppableService } from '../fetched.ts';
-import type { MultiChainNode } from './schema.ts';
 
 export const Command = z.string().min(1);
 
@@ -14,14 +13,19 @@ export const gateFields = {
   gate: Gate.optional().describe('Commands that block users while a restore or a copy of its state needs the node'),
 };
 
-export const getGate = ({ gate, state }: Pick<MultiChainNode, 'gate' | 'state'>): Gate | undefined =>
-  state?.gate ?? gate;
+/** The fields of a node that can have a gate. */
+interface GatedNode {
+  readonly gate?: Gate | undefined;
+  readonly state?: { readonly gate?: Gate | undefined } | undefined;
+}
+
+export const getGate = ({ gate, state }: GatedNode): Gate | undefined => state?.gate ?? gate;
 
 /** Applies to both `gate.close` and `gate.open`. */
 const GATE_TIMEOUT_SECONDS = 300;
 
 /** Keeps users out during a restore, because balances are wrong until the node has rescanned the chain for all keys. */
-export function createRestoreGate(node: MultiChainNode): StoppableService | undefined {
+export function createRestoreGate(node: GatedNode): StoppableService | undefined {
   const gate = getGate(node);
   return (
     gate && {

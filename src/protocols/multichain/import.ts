@@ -1,3 +1,4 @@
+import { formatCount } from '../../core/format-count.ts';
 import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
@@ -89,7 +90,8 @@ async function ensureRescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMa
   if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
   const listed = await listAddresses(rpc);
   const remaining = listUnsynchronized(listed).length;
-  if (remaining > 0) throw new ImportIncomplete(name, `has not read the chain for ${remaining} addresses`);
+  if (remaining > 0)
+    throw new ImportIncomplete(name, `has not read the chain for ${formatCount(remaining, 'address', 'addresses')}`);
   return listed;
 }
 
@@ -109,5 +111,9 @@ function assertImportComplete(
     ...[...watchOnly, ...scripts].filter((each) => isMissing(each, after)),
   ];
   const [first] = lost;
-  if (first !== undefined) throw new ImportIncomplete(name, `lacks ${lost.length} addresses, such as ${first.address}`);
+  if (first !== undefined)
+    throw new ImportIncomplete(
+      name,
+      `lacks ${formatCount(lost.length, 'address', 'addresses')}, such as ${first.address}`,
+    );
 }

@@ -3,7 +3,7 @@ import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
-import { systemRetryTiming, withRetry } from '../retry.ts';
+import { systemRetryTiming, withNetworkRetry } from '../retry.ts';
 import { NodeStarting, NotMultiChain, WalletCallFailed, WalletLocked, WrongChainName } from './errors.ts';
 import type { MultiChainNode } from './schema.ts';
 
@@ -75,7 +75,7 @@ export async function createWalletRpc(
   /** A batch that is rejected as too large is split in halves, down to single calls, which report their own errors. */
   async function sendBatch(method: string, params: readonly (readonly unknown[])[]): Promise<unknown[]> {
     const calls = params.map((each) => buildCall(method, each));
-    const batch = await withRetry(systemRetryTiming, signal, () => send(calls, signal));
+    const batch = await withNetworkRetry(systemRetryTiming, signal, () => send(calls, signal));
     if (batch.kind === 'answers') return batch.outcomes.map((outcome) => unwrapResult(method, outcome));
     const half = Math.ceil(params.length / 2);
     return [...(await sendBatch(method, params.slice(0, half))), ...(await sendBatch(method, params.slice(half)))];

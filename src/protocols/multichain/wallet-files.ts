@@ -1,8 +1,9 @@
 import { statfsSync } from 'node:fs';
 import { lstat, mkdtemp, open, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
+import { describeFileError } from '../../io/file-errors.ts';
 import type { Fetched, FetchPorts, NodePorts } from '../fetched.ts';
 import { WalletCallFailed, WalletDamaged, WalletNotWritten } from './errors.ts';
 import { createWalletRpc } from './rpc.ts';
@@ -44,7 +45,14 @@ function createWalletFileComponent(file: WalletFile, node: MultiChainNode, folde
 /** Magic numbers of Linux (`statfs(2)`): tmpfs and ramfs. */
 const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);
 
-export const isInMemory = (folder: string): boolean => MEMORY_FILE_SYSTEMS.has(statfsSync(folder).type);
+/** False if the folder cannot be inspected, for example because it is missing: it is then not known to be in memory. */
+export function isInMemory(folder: string): boolean {
+  try {
+    return MEMORY_FILE_SYSTEMS.has(statfsSync(folder).type);
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Checks that the node sees a folder created by this process. Rejects with `WalletNotWritten` or `WalletDamaged`. The
@@ -54,7 +62,7 @@ export const isInMemory = (folder: string): boolean => MEMORY_FILE_SYSTEMS.has(s
 export async function assertFolderShared(node: MultiChainNode, folder: string, ports: NodePorts): Promise<void> {
   const rpc = await createWalletRpc(node, ports);
   const probe = await mkdtemp(join(folder, 'ledgerhold-probe-')).catch((error: unknown) => {
-    throw new WalletNotWritten(node.name, folder, getErrorCode(error));
+    throw new WalletNotWritten(node.name, folder, describeFileError(error));
   });
   try {
     await symlink('/dev/null', join(probe, 'null'));
@@ -83,7 +91,7 @@ async function captureWalletFile(
   if (method === 'backupwallet') await assertFolderShared(node, folder, ports);
   // The folder is private to this user, which the node also runs as.
   const tempFolder = await createTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch((error: unknown) => {
-    throw createWriteError(getErrorCode(error));
+    throw createWriteError(describeFileError(error));
   });
   try {
     const path = join(tempFolder, 'wallet');
@@ -91,7 +99,7 @@ async function captureWalletFile(
       throw error instanceof WalletCallFailed ? createWriteError(error.message) : error;
     });
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw createWriteError(getErrorCode(error));
+      throw createWriteError(describeFileError(error));
     });
     try {
       const reading = WALLET_FILE_READINGS[content]?.(bytes) ?? { status: 'unknown', reason: 'its form is not known' };
@@ -137,9 +145,3 @@ async function overwriteWithZeros(path: string): Promise<void> {
     await file.close();
   }
 }
-
-/** Returns the system error code, such as ENOENT, or a generic text if there is none. */
-const getErrorCode = (error: unknown): string =>
-  error instanceof Error && 'code' in error ? String(error.code) : 'it cannot be read';
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,4 +1,4 @@
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../fetched.ts';
 import { describeSnapshotCall, formatVolumeLocation, parseVolumeReading } from '../volumes.ts';
@@ -32,5 +32,3 @@ export function listCometbftComponents({ cometbft }: SvNode): Fetched[] {
     },
   ];
 }
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
-import { Instant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -60,12 +61,8 @@ function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFa
 }
 
 function parseJsonOrFail(body: Uint8Array, fail: (why: string) => never): unknown {
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
-  } catch {
-    // Drop the parser's message: it quotes the document, which contains private keys.
-    return fail('it is not JSON');
-  }
+  const json = tryParseJson(body, { fatal: true });
+  return json === undefined ? fail('it is not JSON') : json;
 }
 
 /** Fetches and validates the identities. The caller must overwrite `body` after use. */
@@ -149,5 +146,3 @@ export function parseSvIdentitiesReading(body: Uint8Array): Reading {
     throw error;
   }
 }
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

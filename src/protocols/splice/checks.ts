@@ -1,3 +1,4 @@
+import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { createIdentitiesComponent, getIdentitiesSource, listAllowedOrigins } from './captures.ts';
@@ -21,7 +22,7 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
       class: form,
     } = await fetchIdentities(source, { http: ports.http(listAllowedOrigins(node)), now, signal });
     body.fill(0);
-    return [{ level: 'ok', text: `${node.name}: ${id}, ${keys} keys, ${form}` }];
+    return [{ level: 'ok', text: `${node.name}: ${id}, ${formatCount(keys, 'key')}, ${form}` }];
   },
 };
 

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { type Digest, toCanonicalBytes } from '../../core/canonical.ts';
+import { tryParseJson } from '../../core/json.ts';
 import type { Sha256 } from '../../core/names.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */
@@ -66,13 +67,9 @@ export function parseIdentitiesFacts(body: Uint8Array, digest: Digest, fail: (wh
 }
 
 function parseIdentitiesDump(body: Uint8Array, fail: (why: string) => never): IdentitiesDump {
-  let json: unknown;
-  try {
-    json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
-  } catch {
-    // Drop the parser's message: it quotes the document, which contains private keys.
+  const json = tryParseJson(body, { fatal: true });
+  if (json === undefined)
     fail(/^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1')) ? 'it is HTML' : 'it is not JSON');
-  }
   const parsed = IdentitiesDump.safeParse(json);
   if (!parsed.success) fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   if (body.length < MIN_BYTES) fail(`it has only ${body.length} bytes`);

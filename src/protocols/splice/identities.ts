@@ -1,5 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Instant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { toInstant } from '../../core/names.ts';
 import { AbsentIdentities, buildAbsenceReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
@@ -67,12 +68,8 @@ export async function fetchIdentities(source: IdentitiesSource, { http, now, sig
 const NOT_SERVED_STATUSES: readonly number[] = [404, 405, 410];
 
 export function isJsonObject(body: Buffer): boolean {
-  try {
-    const json: unknown = JSON.parse(body.toString());
-    return typeof json === 'object' && json !== null;
-  } catch {
-    return false;
-  }
+  const json = tryParseJson(body.toString());
+  return typeof json === 'object' && json !== null;
 }
 
 function validateIdentitiesResponse(
@@ -158,5 +155,3 @@ function buildReceiptNotes({ class: form, fingerprint, keys, kmsKeys }: Identiti
   const kms = kmsKeys.length === 0 ? {} : { kmsKeys: kmsKeys.join(' ') };
   return { class: form, fingerprint, keys: String(keys), ...kms };
 }
-
-const toInstant = (at: Date): Instant => at.toISOString() as Instant;

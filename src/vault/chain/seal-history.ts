@@ -7,7 +7,7 @@ import {
   HistoryDamaged,
   HistoryMoved,
 } from '../../core/chain/chain.ts';
-import { Instant, Seq } from '../../core/names.ts';
+import { Seq, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
@@ -46,7 +46,7 @@ export async function sealHistory(
     fence,
     seq: Seq.parse(after + 1),
     previous: before?.sha256 ?? null,
-    sealedAt: Instant.parse(clock.now().toISOString()),
+    sealedAt: toInstant(clock.now()),
     agreement: { key: agreement.key, sha256: agreement.sha256 },
     records: records.map(({ key, sha256 }) => ({ key, sha256 })),
     orphaned: orphaned.map(({ key, sha256 }) => ({ key, sha256 })),

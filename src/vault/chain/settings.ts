@@ -1,5 +1,5 @@
 import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../core/chain/settings.ts';
-import { Instant, type NetworkName, NodeName } from '../../core/names.ts';
+import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, putDocument, readDocument } from '../documents.ts';
@@ -62,7 +62,7 @@ export async function updateChainSettings(
       node: NodeName.parse(node),
       n,
       previous: before?.sha256 ?? null,
-      at: Instant.parse(clock.now().toISOString()),
+      at: toInstant(clock.now()),
       by,
       ...after,
     };

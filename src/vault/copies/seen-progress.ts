@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
+import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putDocument, readDocument } from '../documents.ts';
 import { getLeasesPrefix } from '../layout.ts';
@@ -20,7 +20,7 @@ const getProgressPrefix = ({ node, slot, fence, component }: SeenCapture): strin
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
 export async function recordProgress(vault: Vault, capture: SeenCapture, percent: number, now: Date): Promise<number> {
   const key = `${getProgressPrefix(capture)}${String(percent).padStart(3, '0')}.json`;
-  const at = Instant.parse(now.toISOString());
+  const at = toInstant(now);
   const { won } = await putDocument(vault, key, { format: 'ledgerhold/seen/1', at });
   if (won) return 0;
   const first = await readDocument(vault, key, SeenProgress);

@@ -8,7 +8,7 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
@@ -24,7 +24,7 @@ export async function checkMember(ports: CheckPorts, member: Member): Promise<Me
   const destination = ports.destinationOf(member);
   const faults = [...(await destination.check(ports.signal))];
   const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
-  const at = Instant.parse(ports.clock.now().toISOString());
+  const at = toInstant(ports.clock.now());
   const report = { at, faults, reads };
   return (await updateMember(ports, member.member, { what: 'check', since: member.since, report })).value;
 }

@@ -55,21 +55,10 @@ interface Delivery {
 const MEMBER_CONCURRENCY = 50;
 
 /**
- * Delivers to each member what it lacks of the histories. Members do not wait for each other. Rejects only with errors
- * on our side, such as a damaged chain, an error of the vault or the reason of `signal`: with the first one, after
- * everything else was delivered and recorded.
+ * Delivers to each member what it lacks of the histories. Members do not wait for each other. `failures` are errors on
+ * our side, such as a damaged chain, an error of the vault or the reason of `signal`. Everything else is still delivered
+ * and recorded.
  */
-export async function deliver(
-  ports: DeliverPorts,
-  members: readonly Member[],
-  options: DeliverOptions = {},
-): Promise<DeliveryEnd[]> {
-  const { ends, failures } = await deliverAll(ports, members, options);
-  if (failures.length > 0) throw failures[0];
-  return ends;
-}
-
-/** Like `deliver`, but returns the failures instead of throwing the first. */
 export async function deliverAll(
   ports: DeliverPorts,
   members: readonly Member[],
@@ -126,7 +115,7 @@ async function sendMissingObjects(
   asOf: Date,
   bounds: DeliverBounds,
 ): Promise<{ readonly share: MemberShare; readonly damages: readonly unknown[] }> {
-  for (let [now, count] = [member, 0]; ; ) {
+  for (let now = member, count = 0; ; ) {
     const state = await readDeliveredState(ports.vault, now);
     const share = new MemberShare(ports, { member: now, asOf, state, destination: ports.destinationOf(now) }, count);
     const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
@@ -135,7 +124,8 @@ async function sendMissingObjects(
     });
     await share.end();
     if (!share.needsRestart || share.internalError !== undefined) return { share, damages };
-    [now, count] = [await reloadMember(ports, now), share.count];
+    now = await reloadMember(ports, now);
+    count = share.count;
   }
 }
 

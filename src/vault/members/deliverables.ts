@@ -65,7 +65,7 @@ export async function* readDeliveryUnits(
     }
   };
   try {
-    for (let [before, found] = [after, 0]; ; ) {
+    for (let before = after, found = 0; ; ) {
       const seq = (before?.seq ?? 0) + 1;
       prefetchUnits(seq, 1);
       const unit = await ahead.shift();

@@ -11,7 +11,7 @@ import {
   NOTHING_DELIVERED,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { Instant, Seq } from '../../core/names.ts';
+import { Seq, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -166,7 +166,7 @@ export async function appendReceipt(
       previous: head?.sha256 ?? null,
       since: member.since,
       destination: batch.url,
-      at: Instant.parse(clock.now().toISOString()),
+      at: toInstant(clock.now()),
       delivered,
       cursors,
       totals: addDeliveryTotals(before.totals, delivered),

@@ -17,7 +17,7 @@ import {
   wantsChainFiles,
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import { type DeliveryUnit, isDamage } from './deliverables.ts';
 import { appendReceipt, type DeliveredState, type ReceiptPorts } from './deliveries.ts';
 import { readMember } from './members.ts';
@@ -188,7 +188,7 @@ export class MemberShare {
       });
     try {
       const stored = await this.#destination.put(item, openBody, this.#signal);
-      const at = Instant.parse(this.#ports.clock.now().toISOString());
+      const at = toInstant(this.#ports.clock.now());
       this.#delivered.push({ key, size, sha256, kind, manifest, at, ...stored });
       this.#held.add(key);
       this.count += 1;

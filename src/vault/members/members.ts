@@ -3,7 +3,7 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
 import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
-import { Instant, type NetworkName, type Sha256 } from '../../core/names.ts';
+import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -104,7 +104,7 @@ export async function updateMember(ports: RegistryPorts, id: string, act: Member
       member: MemberId.parse(id),
       n,
       previous: before?.sha256 ?? null,
-      at: Instant.parse(now.toISOString()),
+      at: toInstant(now),
       by,
       what: act.what,
       ...applyMemberAction(before?.value, act, n, now),

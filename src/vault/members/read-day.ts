@@ -8,7 +8,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -64,7 +64,7 @@ export async function readBackDay(
   const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: of.place.after };
   const buildResult = (whole: boolean, fault: Read['fault'] = null): Read => ({
     destination: of.destination.url,
-    at: Instant.parse(ports.clock.now().toISOString()),
+    at: toInstant(ports.clock.now()),
     day: of.place.day,
     receipts,
     whole,

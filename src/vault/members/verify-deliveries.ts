@@ -1,4 +1,5 @@
 import pLimit from 'p-limit';
+import { formatCount } from '../../core/format-count.ts';
 import { type DeliveryReceipt, type DeliveryTotals, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import {
@@ -164,7 +165,8 @@ async function verifyReadBacks(
   newest: Document<DeliveryReceipt> | undefined,
   found: FindingCollector,
 ): Promise<void> {
-  let [highestReceipt, last]: [number, ReadBack | undefined] = [0, undefined];
+  let highestReceipt: number = 0;
+  let last: ReadBack | undefined = undefined;
   let known = true;
   for await (const { document, before, findings } of verifyMemberDocuments(context, PROOFS, member, proofs)) {
     found.add(findings);
@@ -180,7 +182,7 @@ async function verifyReadBacks(
   }
   const unproven = newest?.value.since === last?.since ? newest?.value.totals.unproven : undefined;
   if (last !== undefined && unproven !== undefined && last.proven > unproven) {
-    const text = `${getProofKey(member, last.seq)} says that ${last.proven} objects were unproven, but the receipts say ${unproven}`;
+    const text = `${getProofKey(member, last.seq)} says that ${formatCount(last.proven, 'object was', 'objects were')} unproven, but the receipts say ${unproven}`;
     found.add([createViolation('READ_BACK_WRONG', getProofKey(member, last.seq), text)]);
   }
   found.add(checkLastReadBack(last, newest));

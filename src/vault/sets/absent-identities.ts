@@ -1,6 +1,6 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { formatSetId, Instant } from '../../core/names.ts';
+import { formatSetId, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
   ABSENT_CONTENT,
@@ -37,7 +37,7 @@ export async function captureAbsence(
   participant: string | undefined,
   { vault, clock }: Ports,
 ): Promise<Captured> {
-  const startedAt = getCurrentInstant(clock);
+  const startedAt = toInstant(clock.now());
   const { network, node, slot, fence, component, prefix } = order;
   const earlier = await findEarlierIdentities(vault, node);
   const wanted = AbsentIdentities.parse({
@@ -54,7 +54,7 @@ export async function captureAbsence(
   const size = bytes.length;
   return {
     startedAt,
-    endedAt: getCurrentInstant(clock),
+    endedAt: toInstant(clock.now()),
     artifacts: [{ key, size, sha256, content: ABSENT_CONTENT, encodings: [], plain: { size } }],
     reading: buildAbsenceReading(value),
     versions: {},
@@ -111,5 +111,3 @@ async function readManifestIfValid(vault: Vault, node: string, seq: number): Pro
 
 const findParticipantId = ({ facts }: Manifest): string | undefined =>
   Object.entries(facts).find(([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'))?.[1];
-
-const getCurrentInstant = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());

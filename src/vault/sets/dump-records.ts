@@ -1,4 +1,4 @@
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument, putDocument, readDocument } from '../documents.ts';
@@ -11,7 +11,7 @@ export async function writeHeartbeat(vault: Vault, dump: DumpRef, n: number, now
     format,
     ...pickAttemptFields(dump),
     n,
-    at: Instant.parse(now.toISOString()),
+    at: toInstant(now),
     bytes,
   };
   if ((await putDocument(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;

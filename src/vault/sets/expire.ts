@@ -1,4 +1,4 @@
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { classifyLeftoverRuns, type Leftover, type RunFolder } from '../../core/sets/leftovers.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
@@ -88,7 +88,7 @@ async function writeTombstone({ manifest, tombstone }: StoredSet, reasons: reado
     removed,
     reasons,
     manifest: manifest.sha256,
-    expiredAt: Instant.parse(ports.clock.now().toISOString()),
+    expiredAt: toInstant(ports.clock.now()),
     signer: await publishKey(ports.vault, ports.signer),
   });
   await putSigned(ports.vault, ports.signer, getTombstoneKey(node, seq), document);

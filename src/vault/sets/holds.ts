@@ -1,4 +1,4 @@
-import { Instant, NodeName, Seq } from '../../core/names.ts';
+import { NodeName, Seq, toInstant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -18,7 +18,7 @@ export async function holdSet(
   { node, seq, by, until }: HoldRequest,
   { vault, clock }: { readonly vault: Vault; readonly clock: Clock },
 ): Promise<string> {
-  const [at, end] = [clock.now(), until].map((date) => Instant.parse(date.toISOString()));
+  const [at, end] = [clock.now(), until].map(toInstant);
   const what = { node: NodeName.parse(node), seq: Seq.parse(seq), by, at, until: end };
   const ofNode = { prefix: getHoldsPrefix(node), keyOf: (n: number) => getHoldKey(node, n) };
   for (let n = (await findNewestNumber(vault, ofNode)) + 1; ; n += 1) {

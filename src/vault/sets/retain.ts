@@ -1,4 +1,3 @@
-import { createCalendar } from '../../core/calendar.ts';
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
@@ -14,6 +13,7 @@ import {
   wasLocationListed,
 } from '../../core/sets/volumes.ts';
 import { isReference, isRestorable, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
+import { createCalendar } from '../../core/time/calendar.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readVaultFormat } from '../format.ts';
@@ -218,7 +218,8 @@ async function partitionSetsBySigner({ vault, node, publicKeys }: RetentionReque
       remedy,
     );
   }
-  const [proven, foreign]: [StoredSet[], StoredSet[]] = [[], []];
+  const proven: StoredSet[] = [];
+  const foreign: StoredSet[] = [];
   for (const { seq, manifest, tombstone, findings: ofEntry } of entries) {
     if (manifest === undefined) continue;
     (ofEntry.some(isForeign) ? foreign : proven).push({ id: formatSetId(node, seq), manifest, tombstone });

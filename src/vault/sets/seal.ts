@@ -1,6 +1,6 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
-import { type Fence, formatSetId, Instant } from '../../core/names.ts';
+import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsence } from '../../core/sets/absent-identities.ts';
@@ -77,7 +77,7 @@ export async function sealManifest(
     slot: run.slot,
     fence,
     reason: run.reason,
-    sealedAt: Instant.parse(ports.clock.now().toISOString()),
+    sealedAt: toInstant(ports.clock.now()),
     spreadSeconds,
     waves: planned.waves.map((wave) => [...wave]),
     order: planned.order.map(([before, after]) => [before, after]),

@@ -1,7 +1,9 @@
+import { formatCount } from '../../core/format-count.ts';
+import { type ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
-import type { VerifyReport } from './verify.ts';
+import { type HistoryReport } from '../chain/verify-history.ts';
 
 /** Something that a verification did not or cannot check. `code` never changes its meaning. */
 export interface Limit {
@@ -24,7 +26,13 @@ interface VerifyScope extends Unread {
   readonly isWhole: boolean;
 }
 
-type VerifyResults = Pick<VerifyReport, 'trails' | 'sets' | 'chains' | 'members'>;
+/** The parts of a verification's report that decide which limits apply. */
+interface VerifyResults {
+  readonly trails: readonly ManifestLog[];
+  readonly sets: readonly unknown[];
+  readonly chains: readonly HistoryReport[];
+  readonly members: readonly unknown[];
+}
 
 const selectLimits = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
   limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
@@ -72,25 +80,17 @@ export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
   return selectLimits(
-    [
-      older > 0,
-      'SETS',
-      `${older} other ${older === 1 ? 'set' : 'sets'}, except the manifests: \`--all\` verifies them`,
-    ],
+    [older > 0, 'SETS', `${formatCount(older, 'other set')}, except the manifests: \`--all\` verifies them`],
     [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set verifies them'],
     [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],
-    [files > 0, 'CHAIN_FILES', `${files} chain ${files === 1 ? 'file' : 'files'}: \`--all\` reads them`],
+    [files > 0, 'CHAIN_FILES', `${formatCount(files, 'chain file')}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
       `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` proves it`,
     ],
-    [
-      isRead && records > 0,
-      'RECORDS',
-      `${records} ${records === 1 ? 'file' : 'files'} under ledgers/: \`--all\` reads them`,
-    ],
+    [isRead && records > 0, 'RECORDS', `${formatCount(records, 'file')} under ledgers/: \`--all\` reads them`],
     [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],
   );
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Checkpoint } from '../../core/checkpoint.ts';
-import { Instant, Sha256 } from '../../core/names.ts';
+import { Sha256, toInstant } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../concurrency.ts';
 import {
@@ -102,7 +102,7 @@ export function computeListingDigest(
   }
   if (count === 0) return undefined;
   return {
-    upTo: Instant.parse(new Date(last).toISOString()),
+    upTo: toInstant(new Date(last)),
     objects: count,
     sha256: Sha256.parse(hash.digest('hex')),
   };

@@ -58,7 +58,8 @@ async function verifyVersions(
   const findings: Finding[] = [];
   const numbers = await listNumbersToVerify(vault, `${folder}${node}/`);
   const read = await mapConcurrent(numbers, async (n) => {
-    const [own, key]: [Finding[], string] = [[], getKey(node, n)];
+    const own: Finding[] = [];
+    const key: string = getKey(node, n);
     return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, schema)) };
   });
   let before: Document<Version> | undefined;

@@ -6,13 +6,13 @@ import { getMemberPrefix } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
-import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
 import { LINE_FAULTS, type LineFault } from '../../support/faulty-line.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { MembersOnS3, NETWORK, type Way } from '../../support/members/on-s3.ts';
 import { type Numbers, numbers } from '../../support/numbers.ts';
 import { seedsOf } from '../../support/seeds.ts';
@@ -159,7 +159,7 @@ class Run {
     const members = await this.members();
     if (this.#random.chance(0.7)) {
       count('delivered together');
-      return void (await deliver({ ...this.#ports, signal: AbortSignal.any([]) }, members));
+      return void (await deliverOrThrow({ ...this.#ports, signal: AbortSignal.any([]) }, members));
     }
     count('delivered one by one');
     const journal = { note: () => {}, failure: () => {} };

@@ -17,13 +17,13 @@ import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
-import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { historyIn } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { type FourParties, fourParties, MEMBERS, type MemberName, US } from '../../support/members/four-parties.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 
@@ -102,7 +102,7 @@ if (binary === undefined) {
         world.destination(member as unknown as MemberName, { copies: String(member) !== 'bank-c' });
       const members = (await readMembers(vault)).members.map(({ value }) => value);
       const ports = { ...registry, signer: history.keys.signer, destinationOf, signal: never };
-      const ends = await deliver(ports, members);
+      const ends = await deliverOrThrow(ports, members);
       expect(ends.map(({ member, outcome }) => [member, outcome])).toEqual(NAMES.map((name) => [name, 'whole']));
       const shared = (await Array.fromAsync(vault.list(''))).map(({ key }) => key).filter(isShared);
       for (const member of NAMES) {
@@ -116,7 +116,7 @@ if (binary === undefined) {
         });
         expect([report.status, report.chains[0]?.head?.number]).toEqual(['proven', 9]);
       }
-      expect((await deliver(ports, members)).map(({ objects }) => objects)).toEqual([0, 0, 0]);
+      expect((await deliverOrThrow(ports, members)).map(({ objects }) => objects)).toEqual([0, 0, 0]);
     });
 
     test('our role can neither read, list nor delete at a member', async () => {
@@ -226,7 +226,7 @@ if (binary === undefined) {
       const closed = world.destination('bank-b', { copies: false });
       expect(await closed.mayRead?.(never)).toBe(false);
       const target = (await updateMember(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
-      const [delivered] = await deliver(ports, [target]);
+      const [delivered] = await deliverOrThrow(ports, [target]);
       const week = async () => {
         const ends = [];
         for (let day = 0; day < 7; day++, now += 86_400_000) {

@@ -4,11 +4,8 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
-import {
-  combineCaptureTrackers,
-  createDeployedCaptures,
-  type DeployedSource,
-} from '../../../src/aws/sets/deployed-captures.ts';
+import { combineCaptureTrackers, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { type DeployedSource } from '../../../src/aws/sets/deployed-source.ts';
 import { createFinishedCaptureTracker, createLambdaSource, type Store } from '../../../src/aws/sets/lambda-captures.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';

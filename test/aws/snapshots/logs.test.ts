@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createLogWindowReader } from '../../../src/aws/snapshots/logs.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { formatIsoSeconds } from '../../../src/core/restore/points.ts';
+import { formatIsoSeconds, Instant } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { capturedTarget, type RdsPlace, restored } from '../../support/snapshots/rds-copies.ts';

@@ -2,26 +2,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sealBlock } from './blocks.ts';
 import { insertBlocks, readHead } from './chain.ts';
+import { type RaftLog, type RaftService } from './raft-state.ts';
 import { download, type RunningNode, selectTransactions } from './running-node.ts';
-
-/** What `raft-wal` keeps. */
-interface RaftLog {
-  readonly raftId: number;
-  /** Node ids by Raft id. Empty until a joining node hears of a cluster. */
-  members: Readonly<Record<number, string>>;
-  lastId: number;
-  /** The head when the log began. The log's blocks do not extend a chain that had another. */
-  base: string;
-}
-
-export interface RaftService {
-  readonly folder: string;
-  readonly log: RaftLog;
-  /** The log is new in this process. */
-  isNew: boolean;
-  /** As a leader: the Raft ids that have acknowledged entries. */
-  readonly acknowledged: Set<number>;
-}
 
 export interface RaftOptions {
   readonly folder: string;

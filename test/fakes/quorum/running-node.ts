@@ -1,6 +1,6 @@
 import { type Account, decodeTransaction } from './accounts.ts';
 import { type Chain, type Database, insertBlocks, readHead } from './chain.ts';
-import type { RaftService } from './raft.ts';
+import type { RaftService } from './raft-state.ts';
 import { type Rules, resolveValidators } from './rules.ts';
 import { readAccount } from './state.ts';
 

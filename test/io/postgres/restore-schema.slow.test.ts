@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { CUSTOM_DUMP } from '../../../src/io/postgres/dumps/dump.ts';
-import { restoreDump } from '../../../src/io/postgres/restore.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { cut } from '../../support/bytes.ts';
+import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { asked } from '../../support/sets/volume-databases.ts';
 

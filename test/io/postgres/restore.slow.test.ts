@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { queryDatabaseFacts, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { queryDatabaseFacts } from '../../../src/io/postgres/restore.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectTo } from '../../support/sets/demo-network.ts';
 

@@ -6,8 +6,8 @@ import { isOnAws } from '../../../src/core/members/destination.ts';
 import { createRefusingDestination, validateAwsDestination } from '../../../src/core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../../src/core/members/members.ts';
 import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../src/core/members/pages.ts';
-import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { deployedDelivery } from '../../support/members/delivery-turns.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
@@ -345,7 +345,10 @@ describe('where a deployed delivery may go', () => {
     const fault = { name: 'ANOTHER_OWNER', message: 'm', remedy: 'r' };
     const members = (await readMembers(vault)).members.map(({ value }) => value);
     const ports = { ...registry, signer: unprovenSigner, signal: AbortSignal.any([]) };
-    const [end] = await deliver({ ...ports, destinationOf: () => createRefusingDestination('x', fault) }, members);
+    const [end] = await deliverOrThrow(
+      { ...ports, destinationOf: () => createRefusingDestination('x', fault) },
+      members,
+    );
     expect(end).toMatchObject({ outcome: 'suspended', objects: 0, fault });
     expect(await createRefusingDestination('x', fault).check()).toEqual([fault]);
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'suspended' } });

@@ -12,12 +12,12 @@ import { createFolderDestination } from '../../../src/local/members/folder-desti
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
-import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { type Numbers, numbers } from '../../support/numbers.ts';
 import { soon } from '../../support/processes.ts';
 import { seedsOf } from '../../support/seeds.ts';
@@ -190,7 +190,7 @@ class Run {
   async deliver(): Promise<void> {
     const members = (await readMembers(this.#vault)).members.map(({ value }) => value);
     const ports = { ...this.#registry, signer: world.keys.signer, signal: AbortSignal.any([]) };
-    const ends = await deliver(ports, members);
+    const ends = await deliverOrThrow(ports, members);
     expect(ends.map(({ outcome, fault }) => ({ outcome, fault }))).toEqual(ends.map(() => ({ outcome: 'whole' })));
   }
 }

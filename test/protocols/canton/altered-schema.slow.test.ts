@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { queryDatabaseFacts, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { queryDatabaseFacts } from '../../../src/io/postgres/restore.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
+import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { CANTON_ROLES, type CantonRole, recordedFacts } from '../../support/sets/canton-facts.ts';
 

@@ -308,7 +308,7 @@ describe('putting keys back', () => {
     await using node = await startNode({ chain: network.chain, password });
     expect(await putBack(node, bytes)).toMatchObject({
       chain: 'at block 41, 1 after the capture',
-      balances: `of 1 addresses other than at the capture (block 40), such as ${address}`,
+      balances: `of 1 address other than at the capture (block 40), such as ${address}`,
     });
     expect(node.answer('getaddressbalances', address)).toEqual(balance);
   });

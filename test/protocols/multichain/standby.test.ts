@@ -72,7 +72,7 @@ nodes:
 
     const late = keyOf(randomBytes(32), network.chain.parameters);
     master.put({ address: late.address, key: late, label: '' });
-    expect((await cli('doctor')).stdout).toContain(`the standby of master lacks 1 addresses, such as ${late.address}`);
+    expect((await cli('doctor')).stdout).toContain(`the standby of master lacks 1 address, such as ${late.address}`);
     const asked = () => master.calls.get('dumpprivkey') ?? 0;
     const before = asked();
     expect(await sync()).toMatchObject({ addresses: 15, copied: { keys: 1, others: 0 } });

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { omitUncapturable } from '../../../src/protocols/multichain/health/omissions.ts';
+import { listSetRisks } from '../../../src/protocols/multichain/health/risks.ts';
+import { type MultiChainNode } from '../../../src/protocols/multichain/schema.ts';
 import {
   WALLET_DUMP_CONTENT,
   WALLET_FILE_CONTENT,
@@ -89,4 +91,9 @@ describe('capturing what the node writes of its wallet', () => {
       await expect(file.capture(portsWith([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     }
   });
+});
+
+test('a set of an encrypted wallet gets a warning, not an error, if the wallet folder is missing', () => {
+  const node = { name: 'main', walletFolder: join(tmpdir(), 'ledgerhold-missing', 'wallet') } as MultiChainNode;
+  expect(listSetRisks(node, { 'keys.wallet': 'encrypted' })).toEqual([expect.stringContaining('written unencrypted')]);
 });

@@ -12,12 +12,13 @@ import { Instant, NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getSignatureKey } from '../../../src/vault/layout.ts';
-import { type DeliverBounds, type DeliveryEnd, deliver } from '../../../src/vault/members/deliver.ts';
+import { type DeliverBounds, type DeliveryEnd } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Doom, MortalVault } from '../../fakes/mortal-vault.ts';
 import type { Numbers } from '../numbers.ts';
 import { VirtualTime } from '../virtual-time.ts';
+import { deliverOrThrow } from './deliver-or-throw.ts';
 import { newToySigner, ToyHistory, unprovenSigner } from './toy-deliveries.ts';
 
 /** What may go out: everything else of a vault is private. */
@@ -192,7 +193,7 @@ export class DeliveryModel {
     const destinationOf = (member: Member) => this.#destination(process, member);
     const ports = { ...this.registry, vault, signer: unprovenSigner, destinationOf, signal, timer: this.time };
     try {
-      const ends = await deliver(ports, members, asked.bounds);
+      const ends = await deliverOrThrow(ports, members, asked.bounds);
       return {
         ends: Object.fromEntries(ends.map((end) => [end.member, end])),
         failed: vault.failed,

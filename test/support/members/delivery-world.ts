@@ -1,12 +1,13 @@
 import type { Member } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { type DeliverOptions, type DeliverPorts, deliver } from '../../../src/vault/members/deliver.ts';
+import { type DeliverOptions, type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readDeliveryReceipts } from '../../../src/vault/members/deliveries.ts';
 import { machineTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { type ReadBounds, readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { deliverOrThrow } from './deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';
 
 /** A vault with a history, and members whose stores are in memory. */
@@ -72,7 +73,7 @@ export function deliveryWorld() {
       signal,
       ...told,
     };
-    const ends = await deliver(ports, members, bounds);
+    const ends = await deliverOrThrow(ports, members, bounds);
     return Object.fromEntries(ends.map((end) => [end.member, end]));
   };
   return {

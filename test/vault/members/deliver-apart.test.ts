@@ -4,8 +4,9 @@ import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { NotADocument, putSigned } from '../../../src/vault/documents.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
-import { type DeliverPorts, deliver } from '../../../src/vault/members/deliver.ts';
+import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
@@ -153,7 +154,10 @@ describe('what is wrong with one chain, one member or one registration', () => {
     await join('bank-a');
     await run();
     const signal = AbortSignal.any([]);
-    await deliver({ ...registry, signer: unprovenSigner, destinationOf, signal }, old === undefined ? [] : [old]);
+    await deliverOrThrow(
+      { ...registry, signer: unprovenSigner, destinationOf, signal },
+      old === undefined ? [] : [old],
+    );
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });
   });
 });

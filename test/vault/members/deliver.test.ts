@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
@@ -102,7 +102,7 @@ describe('delivery', () => {
     );
     const members = (await readMembers(vault)).members.map(({ value }) => value);
     const ports = { ...registry, clock: time.clock, vault: slow, signer: unprovenSigner, destinationOf: () => store };
-    await time.drive(deliver({ ...ports, signal }, members, { concurrency: 32 }));
+    await time.drive(deliverOrThrow({ ...ports, signal }, members, { concurrency: 32 }));
     // What a member cannot have at once are the two halves of each seal, and those of the seals before it.
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);
   });

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
 import { type SupervisedProgram, startSupervisedProgram } from '../../../io/supervised-program.ts';
@@ -22,7 +22,7 @@ export function findAnvil(from: string): string | undefined {
     const owner = createRequire(from).resolve(`${ANVIL_PACKAGE}/package.json`);
     return createRequire(owner).resolve(`${ANVIL_PACKAGE}-${process.platform}-${arch}/bin/anvil`);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND') return undefined;
+    if (getErrorCode(error) === 'MODULE_NOT_FOUND') return undefined;
     throw error;
   }
 }

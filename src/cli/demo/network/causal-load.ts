@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import {
   type DemoDatabases,
   formatHexOffset,
@@ -40,7 +41,7 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
   const at = await readPosition(options.participant);
   const progress = { ledgerEnd: at.offset, ingested: at.offset };
   const abort = new AbortController();
-  const enqueue = createSerialQueue();
+  const enqueue = pLimit(1);
   const ended = repeatAtRate(options, abort.signal, () => enqueue(() => commitUpdate(options, at, progress)));
   // Avoids an unhandled rejection. Callers of `waitForOffset` and `stop` still see the error.
   ended.catch(() => {});
@@ -62,16 +63,6 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
       abort.abort();
       return ended;
     },
-  };
-}
-
-/** Returns a function that runs tasks one at a time, in call order. */
-function createSerialQueue(): <T>(work: () => Promise<T>) => Promise<T> {
-  let last: Promise<unknown> = Promise.resolve();
-  return (work) => {
-    const result = last.then(work);
-    last = result.catch(() => {});
-    return result;
   };
 }
 

@@ -30,7 +30,8 @@ interface ChainAddress {
   readonly url: string;
 }
 
-const [MONITOR, ...VALIDATORS] = ['monitor', 'bank-a', 'bank-b'] as const;
+const MONITOR = 'monitor';
+const VALIDATORS = ['bank-a', 'bank-b'] as const;
 
 export async function startDemoChain({ genesis, ...options }: DemoChainOptions): Promise<DemoChain> {
   await writeFile(genesis, `${JSON.stringify(GENESIS, undefined, 2)}\n`);

@@ -1,5 +1,6 @@
 import { renameSync } from 'node:fs';
-import { getSnapshotPath, type LogFiles, listObsoleteFiles, syncFolder, UNFINISHED_SUFFIX } from './files.ts';
+import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { getSnapshotPath, type LogFiles, listObsoleteFiles } from './files.ts';
 import { removeInSteps } from './in-steps.ts';
 import { rebuildDatabase } from './rebuild.ts';
 
@@ -16,7 +17,7 @@ export async function compactLogs({ folder, files, next }: Compaction): Promise<
   const unfinished = `${getSnapshotPath(folder, { number: next, version: 0 })}${UNFINISHED_SUFFIX}`;
   const version = rebuildDatabase({ folder, files, to: unfinished, toCommitted: true });
   renameSync(unfinished, getSnapshotPath(folder, { number: next, version }));
-  syncFolder(folder);
+  syncFolderSync(folder);
   for (const file of listObsoleteFiles(folder)) await removeInSteps(file);
   return version;
 }

@@ -1,5 +1,6 @@
-import { closeSync, fsyncSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 
 /**
  * A node's folder has numbered files. `7-1500.sqlite` is the database at version 1500, before the first write of
@@ -21,9 +22,6 @@ export const getLogPath = (folder: string, number: number): string => join(folde
 export const getSnapshotPath = (folder: string, { number, version }: Snapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
-/** Suffix of files that are being written. They are ignored until they are renamed. */
-export const UNFINISHED_SUFFIX = '.unfinished';
-
 export function listLogFiles(folder: string): LogFiles {
   const files = listNumberedFiles(folder);
   const [snapshot] = files
@@ -44,16 +42,6 @@ export function listObsoleteFiles(folder: string): string[] {
 /** Removes the files that were being written when the last process exited. */
 export function removeUnfinishedFiles(folder: string): void {
   for (const name of readdirSync(folder)) if (name.endsWith(UNFINISHED_SUFFIX)) rmSync(join(folder, name));
-}
-
-/** Makes new and renamed files in the folder survive a power loss. */
-export function syncFolder(folder: string): void {
-  const fd = openSync(folder, 'r');
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
 }
 
 interface NumberedFile {

@@ -14,10 +14,10 @@ import {
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { TargetAway } from '../errors.ts';
 import { encodeBatch, type JournalEntry, readBatches } from './batch.ts';
 import { markLogsDistrusted } from './distrust.ts';
-import { syncFolder } from './files.ts';
 
 const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
@@ -75,7 +75,7 @@ export class Journal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const epoch = replayJournal(folder) + 1;
     const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), size)) as [number, number];
-    syncFolder(folder);
+    syncFolderSync(folder);
     return new Journal(folder, size, files, epoch);
   }
 

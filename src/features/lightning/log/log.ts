@@ -1,8 +1,8 @@
 import { closeSync, fsyncSync, ftruncateSync, mkdirSync, open, openSync, rmSync } from 'node:fs';
-import { open as openFolder } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { syncFolder, syncFolderSync } from '../../../io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
 import { arePragmas } from '../statements.ts';
 import { type Acknowledged, AcknowledgedMark, readAcknowledged } from './acknowledged.ts';
@@ -10,7 +10,7 @@ import type { Compaction } from './compact.ts';
 import { classifyWrite } from './decide.ts';
 import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
-import { getLogPath, listLogFiles, listObsoleteFiles, syncFolder } from './files.ts';
+import { getLogPath, listLogFiles, listObsoleteFiles } from './files.ts';
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecords } from './read.ts';
@@ -43,7 +43,7 @@ export class WriteLog {
    */
   static open(folder: string, journal: Journal): WriteLog {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    syncFolder(dirname(folder));
+    syncFolderSync(dirname(folder));
     assertLogTrusted(folder);
     for (const file of listObsoleteFiles(folder)) rmSync(file);
     const { snapshot, logs } = listLogFiles(folder);
@@ -58,7 +58,7 @@ export class WriteLog {
       for (let number = first; number < last; number += 1)
         closeSync(recoverLogFile(folder, number, { state, acknowledged }).fd);
       const end = recoverLogFile(folder, last, { state, acknowledged, isLast: true });
-      syncFolder(folder);
+      syncFolderSync(folder);
       if (state.newest !== undefined) mark.set(last, end.position, state.newest.version);
       return new WriteLog(folder, journal, state, mark, end);
     } catch (error) {
@@ -189,8 +189,7 @@ function recoverLogFile(
 /** Creates a log file asynchronously, so that the folder sync does not block other nodes. */
 async function createLog(folder: string, number: number): Promise<number> {
   const fd = await openAsync(getLogPath(folder, number), 'w', 0o600);
-  await using directory = await openFolder(folder);
-  await directory.sync();
+  await syncFolder(folder);
   return fd;
 }
 

@@ -1,9 +1,10 @@
 import { closeSync, openSync, renameSync } from 'node:fs';
+import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
 import { readAcknowledged } from './acknowledged.ts';
 import { getVersionDelta } from './decide.ts';
 import { clearDistrustMark } from './distrust.ts';
-import { getLogPath, getSnapshotPath, listLogFiles, syncFolder } from './files.ts';
+import { getLogPath, getSnapshotPath, listLogFiles } from './files.ts';
 
 /**
  * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the
@@ -24,8 +25,8 @@ export function resetLog(folder: string, database: string, version: number, isDa
   const { snapshot, logs } = listLogFiles(folder);
   const number = Math.max(snapshot?.number ?? 0, acknowledged.number, ...logs) + 1;
   closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
-  syncFolder(folder);
+  syncFolderSync(folder);
   renameSync(database, getSnapshotPath(folder, { number, version }));
-  syncFolder(folder);
+  syncFolderSync(folder);
   clearDistrustMark(folder);
 }

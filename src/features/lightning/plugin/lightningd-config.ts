@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { defineError, getErrorMessage } from '../../../core/errors.ts';
+import { defineError, getErrorCode, getErrorMessage } from '../../../core/errors.ts';
 
 /** An option, from a file or the command line. */
 export interface LightningdOption {
@@ -79,7 +79,7 @@ async function readConfigFile(file: string, mustExist: boolean, depth = 0): Prom
   try {
     text = await readFile(file, 'utf8');
   } catch (error) {
-    if (!mustExist && (error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    if (!mustExist && getErrorCode(error) === 'ENOENT') return [];
     throw new LightningdConfigUnreadable(file, getErrorMessage(error));
   }
   const options: LightningdOption[] = [];

@@ -1,7 +1,7 @@
-import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
+import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
+import { replaceFile } from '../../../io/system/replace-file.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 
 /** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
@@ -66,7 +66,7 @@ export async function findSettings(folder: string): Promise<PluginSettings | und
   try {
     return PluginSettings.parse(JSON.parse(await readTextFile(file)));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (getErrorCode(error) === 'ENOENT') return undefined;
     throw new SettingsUnusable(
       file,
       error instanceof z.ZodError ? z.prettifyError(error) : getErrorMessage(error),
@@ -77,12 +77,5 @@ export async function findSettings(folder: string): Promise<PluginSettings | und
 
 /** Replaces the file atomically. Only its owner can read it. */
 export async function writeSettings(folder: string, settings: PluginSettings): Promise<void> {
-  const file = join(folder, SETTINGS_FILE);
-  const unfinished = `${file}.unfinished`;
-  {
-    await using handle = await open(unfinished, 'w', 0o600);
-    await handle.writeFile(`${JSON.stringify(settings, undefined, 2)}\n`);
-    await handle.sync();
-  }
-  await rename(unfinished, file);
+  await replaceFile(join(folder, SETTINGS_FILE), `${JSON.stringify(settings, undefined, 2)}\n`);
 }

@@ -8,19 +8,18 @@ import {
   openSync,
   readFileSync,
   readSync,
-  renameSync,
   rmSync,
   statSync,
-  writeFileSync,
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { replaceFileSync, syncFolderSync } from '../../../io/system/replace-file.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledged } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { getLogPath, listLogFiles, syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { getLogPath, listLogFiles } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
 import {
   decodeRecord,
@@ -122,7 +121,7 @@ export class Spool {
   static open(folder: string): Spool {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
-      for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolder(each);
+      for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolderSync(each);
       if (readAcknowledged(folder).number === 0 && listLogFiles(folder).logs.length === 0) createLog(folder, 1);
       const found = scanSpool(folder);
       removeEarlierLogs(folder, found.number);
@@ -183,11 +182,8 @@ export class Spool {
   /** Records which replica knows of this spool. Pass undefined if none does. */
   setKnownReplica(pin: string | undefined): void {
     if (pin === undefined) rmSync(this.#knownFile, { force: true });
-    else if (!this.isKnownReplica(pin)) {
-      writeFileSync(this.#knownFile + UNFINISHED_SUFFIX, pin, { mode: 0o600, flush: true });
-      renameSync(this.#knownFile + UNFINISHED_SUFFIX, this.#knownFile);
-    }
-    syncFolder(this.folder);
+    else if (!this.isKnownReplica(pin)) return replaceFileSync(this.#knownFile, pin);
+    syncFolderSync(this.folder);
   }
 
   close(): void {
@@ -276,7 +272,7 @@ const createInitialState = ({ kind, version }: LogRecord): LogState =>
 
 function createLog(folder: string, number: number): void {
   closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
-  syncFolder(folder);
+  syncFolderSync(folder);
 }
 
 /** Logs before `number` have been sent to the replica completely. */

@@ -1,14 +1,13 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UNFINISHED_SUFFIX } from '../log/files.ts';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 
 const getVaultVersionPath = (folder: string): string => join(folder, 'in-vault');
 
 /** How the shipper tells the replica the vault's version. Not synced: it is re-read from the vault at each start. */
 export function writeVaultVersion(folder: string, version: number): void {
   if (readVaultVersion(folder) === version) return;
-  writeFileSync(getVaultVersionPath(folder) + UNFINISHED_SUFFIX, String(version), { mode: 0o600 });
-  renameSync(getVaultVersionPath(folder) + UNFINISHED_SUFFIX, getVaultVersionPath(folder));
+  replaceFileSync(getVaultVersionPath(folder), String(version), { durable: false });
 }
 
 /** Undefined if there is no vault, or the vault is still empty. */

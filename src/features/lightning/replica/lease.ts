@@ -1,6 +1,6 @@
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 
 /**
  * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
@@ -8,11 +8,9 @@ import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
  */
 export class Lease {
   readonly #file: string;
-  readonly #folder: string;
   #number: number;
 
   constructor(folder: string) {
-    this.#folder = folder;
     this.#file = join(folder, 'lease');
     this.#number = existsSync(this.#file) ? Number(readFileSync(this.#file, 'utf8')) : 1;
   }
@@ -23,15 +21,7 @@ export class Lease {
 
   /** Returns when the number is on stable storage. */
   raise(number: number): void {
-    const fd = openSync(this.#file + UNFINISHED_SUFFIX, 'w', 0o600);
-    try {
-      writeSync(fd, `${number}\n`);
-      fsyncSync(fd);
-    } finally {
-      closeSync(fd);
-    }
-    renameSync(this.#file + UNFINISHED_SUFFIX, this.#file);
-    syncFolder(this.#folder);
+    replaceFileSync(this.#file, `${number}\n`);
     this.#number = number;
   }
 }

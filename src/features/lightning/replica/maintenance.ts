@@ -3,12 +3,14 @@ import { createReadStream, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import pLimit from 'p-limit';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { Sha256 } from '../../../core/names.ts';
+import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { runInWorkerThreads } from '../../../io/worker-pool.ts';
 import { TargetAway } from '../errors.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLogFiles, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { listLogFiles } from '../log/files.ts';
 import { removeInSteps } from '../log/in-steps.ts';
 import type { WriteLog } from '../log/log.ts';
 import type { Comparison, LogTask } from '../log/worker.ts';
@@ -37,7 +39,7 @@ export class LogMaintenance {
   readonly #log: () => WriteLog;
   readonly #end = new AbortController();
   readonly #pollTimer: NodeJS.Timeout;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #enqueue = pLimit(1);
   #isCompacting = false;
   /** When the last check began, even if it failed: a rebuild is expensive. */
   #tried = 0;
@@ -127,7 +129,7 @@ export class LogMaintenance {
   async close(): Promise<void> {
     clearInterval(this.#pollTimer);
     this.#end.abort(new Error('the replica is shutting down'));
-    await this.#queue;
+    await this.#enqueue(() => undefined);
   }
 
   get #verifiedFile(): string {
@@ -161,7 +163,7 @@ export class LogMaintenance {
   #run<Task extends LogTask | Comparison = LogTask, Result = number>(
     prepare: () => Task | Promise<Task>,
   ): Promise<Result> {
-    const work = this.#queue.then(async () => {
+    const work = this.#enqueue(async () => {
       this.#end.signal.throwIfAborted();
       const { WORKER } = await import('../log/worker.ts');
       const [done] = await runInWorkerThreads<Task, Result>([await prepare()], {
@@ -181,11 +183,9 @@ export class LogMaintenance {
       });
       return done as Result;
     });
-    const result = work.catch((error: unknown) => {
+    return work.catch((error: unknown) => {
       throw isModuleMissing(error) ? createOutdatedProcessError(this.#node) : error;
     });
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }
 

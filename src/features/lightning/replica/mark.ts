@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder } from '../log/files.ts';
+import { syncFolderSync } from '../../../io/system/replace-file.ts';
 
 /** A flag stored as an empty file. Each change is on stable storage when its call returns. */
 export class FileFlag {
@@ -21,13 +21,13 @@ export class FileFlag {
   set(): void {
     closeSync(openSync(this.#file, 'a', 0o600));
     this.#isSet = true;
-    syncFolder(this.#folder);
+    syncFolderSync(this.#folder);
   }
 
   remove(): void {
     if (!this.#isSet) return;
     rmSync(this.#file, { force: true });
-    syncFolder(this.#folder);
+    syncFolderSync(this.#folder);
     this.#isSet = false;
   }
 }

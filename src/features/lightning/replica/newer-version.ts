@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 
 /** Holds the highest version the node is known to have reached. A log behind it may have revoked channel states. */
 const NAME = 'newer-version';
@@ -16,11 +16,8 @@ export function readNewerVersion(folder: string, newest: number): number | undef
 /** Durably records `version` if it is ahead of both `newest` and the recorded version. Returns whether it did. */
 export function recordNewerVersion(folder: string, newest: number, version: number): boolean {
   if (getVersionDelta(readNewerVersion(folder, newest) ?? newest, version) <= 0) return false;
-  // The name includes the pid because `ship` also writes this file, from its own process.
-  const unfinished = join(folder, `${NAME}.${process.pid}${UNFINISHED_SUFFIX}`);
-  writeFileSync(unfinished, `${version}\n`, { mode: 0o600, flush: true });
-  renameSync(unfinished, join(folder, NAME));
-  syncFolder(folder);
+  // `ship` also writes this file, from its own process.
+  replaceFileSync(join(folder, NAME), `${version}\n`, { shared: true });
   return true;
 }
 

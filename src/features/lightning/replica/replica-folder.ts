@@ -1,8 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 import { generatePrivateKey } from '../identity.ts';
-import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { FolderInUse } from './errors.ts';
 
 /**
@@ -25,10 +25,6 @@ export async function reserveFolder(folder: string): Promise<Server> {
 export function loadOrCreateKey(folder: string): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const file = join(folder, 'key.pem');
-  if (!existsSync(file)) {
-    writeFileSync(file + UNFINISHED_SUFFIX, generatePrivateKey(), { mode: 0o600, flush: true });
-    renameSync(file + UNFINISHED_SUFFIX, file);
-    syncFolder(folder);
-  }
+  if (!existsSync(file)) replaceFileSync(file, generatePrivateKey());
   return readFileSync(file, 'utf8');
 }

@@ -1,5 +1,6 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 
 /** Holds the version at the last restore. An old node that returns with a higher one ran on without its plugin. */
 const NAME = 'restored';
@@ -11,5 +12,5 @@ export function readRestoredVersion(folder: string): number | undefined {
 }
 
 export function writeRestoredVersion(folder: string, version: number | undefined): void {
-  writeFileSync(join(folder, NAME), String(version ?? ''), { mode: 0o600, flush: true });
+  replaceFileSync(join(folder, NAME), String(version ?? ''));
 }

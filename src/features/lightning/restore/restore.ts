@@ -1,7 +1,6 @@
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { types } from 'node:util';
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { inspectSpool, readSpooledRecords, SPOOLS_FOLDER } from '../plugin/spool.ts';
@@ -167,7 +166,7 @@ async function downloadDatabase(
     if (getVersionDelta(minVersion, state.version) < 0) throw new OlderState(state.version, minVersion);
     // Unlike `rename`, `link` never replaces a file.
     await link(unfinished, to).catch((error: unknown) => {
-      throw hasErrorCode(error, 'EEXIST') ? new DatabaseExists(to) : error;
+      throw getErrorCode(error) === 'EEXIST' ? new DatabaseExists(to) : error;
     });
     return state;
   } finally {
@@ -179,15 +178,12 @@ async function downloadDatabase(
 async function assertNoDatabaseFiles(to: string): Promise<void> {
   for (const path of [to, `${to}-journal`, `${to}-wal`]) {
     const found = await lstat(path).catch((error: unknown) => {
-      if (hasErrorCode(error, 'ENOENT')) return undefined;
+      if (getErrorCode(error) === 'ENOENT') return undefined;
       throw error;
     });
     if (found !== undefined) throw new DatabaseExists(path);
   }
 }
-
-const hasErrorCode = (error: unknown, code: string): boolean =>
-  types.isNativeError(error) && 'code' in error && error.code === code;
 
 export const DatabaseExists = defineError('DatabaseExists', 'refused', (path: string) => [
   `${path} exists already, and is never replaced`,

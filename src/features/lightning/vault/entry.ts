@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { defineError } from '../../../core/errors.ts';
+import { tryParseJson } from '../../../core/json.ts';
 import { Instant, Sha256 } from '../../../core/names.ts';
 import type { Signer } from '../../../core/ports.ts';
 import { sha256 } from '../../../io/digest.ts';
@@ -97,9 +98,5 @@ function isSigned(key: string, line: Buffer, signature: Buffer, signedBy: string
 }
 
 function parseHeader(line: Buffer): Header | undefined {
-  try {
-    return Header.safeParse(JSON.parse(line.toString())).data;
-  } catch {
-    return undefined;
-  }
+  return Header.safeParse(tryParseJson(line.toString())).data;
 }

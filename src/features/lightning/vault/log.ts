@@ -1,5 +1,5 @@
 import { buffer } from 'node:stream/consumers';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { compressSmall, createCompressor, createDecompressor } from '../../../vault/compression.ts';
@@ -63,7 +63,7 @@ export async function buildNextEntry(
     node,
     n,
     previous: newest?.sha256 ?? null,
-    at: Instant.parse(clock.now().toISOString()),
+    at: toInstant(clock.now()),
     base: beginsState ? n : (newest?.header.base ?? n),
     ...fields,
   };

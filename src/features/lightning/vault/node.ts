@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { WriteRefused } from '../errors.ts';
@@ -31,7 +32,7 @@ export class VaultNode extends ReplicatedNode {
   readonly #timings = new Timings();
   #writes: Promise<VaultWrites> | undefined;
   #shipped: Link | undefined;
-  #shipping: Promise<unknown> = Promise.resolve();
+  readonly #enqueueShipment = pLimit(1);
 
   constructor(name: string, folder: string, journal: Journal, options: VaultNodeOptions) {
     super(name, join(folder, name), journal, options);
@@ -103,7 +104,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   override async close(): Promise<void> {
-    await this.#shipping;
+    await this.#enqueueShipment(() => undefined);
     await super.close();
   }
 
@@ -134,7 +135,7 @@ export class VaultNode extends ReplicatedNode {
   }
 
   #ship(): Promise<void> {
-    const result = this.#shipping.then(async () => {
+    return this.#enqueueShipment(async () => {
       const { folder, writer, signedBy } = this.#options;
       const newest = this.#shipped ?? (await findResumePoint(this.#options));
       // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
@@ -145,8 +146,6 @@ export class VaultNode extends ReplicatedNode {
         isOurs ? newest : await shipNext(folder, writer, newest, true),
       );
     });
-    this.#shipping = result.catch(() => undefined);
-    return result;
   }
 }
 

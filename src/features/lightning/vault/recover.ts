@@ -2,8 +2,9 @@ import { appendFileSync, closeSync, mkdirSync, openSync, readSync, rmSync, statS
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
+import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { getLogPath, getSnapshotPath, type LogFiles, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
 import { checkDatabase, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';

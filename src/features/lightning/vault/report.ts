@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UNFINISHED_SUFFIX } from '../log/files.ts';
+import { replaceFileSync } from '../../../io/system/replace-file.ts';
 import type { VaultCheck } from '../ports.ts';
 
 /** In the node's folder. `ship` writes it, and the replica reports its content to the node. */
@@ -19,7 +19,5 @@ export function readVaultCheck(folder: string, url?: string): VaultCheck | undef
 }
 
 export function writeVaultCheck(folder: string, check: VaultCheck): void {
-  const file = join(folder, NAME);
-  writeFileSync(file + UNFINISHED_SUFFIX, `${JSON.stringify(check)}\n`, { mode: 0o600, flush: true });
-  renameSync(file + UNFINISHED_SUFFIX, file);
+  replaceFileSync(join(folder, NAME), `${JSON.stringify(check)}\n`);
 }

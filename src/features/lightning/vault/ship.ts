@@ -1,6 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
-import { types } from 'node:util';
-import { defineError } from '../../../core/errors.ts';
+import { defineError, getErrorCode } from '../../../core/errors.ts';
 import { TargetAway } from '../errors.ts';
 import { readAcknowledged } from '../log/acknowledged.ts';
 import { getVersionDelta } from '../log/decide.ts';
@@ -134,7 +133,7 @@ async function withLinkedFile<Result>(path: string, read: (file: FileHandle) => 
     await Promise.allSettled([result]);
     if ((await file.stat()).nlink > 0) return await result;
   } catch (error) {
-    if (!types.isNativeError(error) || !('code' in error) || error.code !== 'ENOENT') throw error;
+    if (getErrorCode(error) !== 'ENOENT') throw error;
   }
   throw new TargetAway('the replica has just replaced a file by a snapshot', 'Run this again.');
 }

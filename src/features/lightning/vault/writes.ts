@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import { sha256 } from '../../../io/digest.ts';
 import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { getLightningKey } from '../../../vault/layout.ts';
@@ -18,7 +19,7 @@ export class VaultWrites {
   #newest: Entry | undefined;
   /** An entry whose upload was not confirmed, and may or may not have been stored. */
   #open: Entry | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #enqueue = pLimit(1);
 
   private constructor(writer: LogWriter, newest: Entry | undefined) {
     this.#writer = writer;
@@ -60,12 +61,6 @@ export class VaultWrites {
     }
     this.#newest = entry;
     this.#open = undefined;
-  }
-
-  #enqueue(task: () => Promise<void>): Promise<void> {
-    const result = this.#queue.then(task);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }
 

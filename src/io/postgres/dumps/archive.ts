@@ -17,7 +17,7 @@ import {
   readByte,
   refill,
 } from './parser.ts';
-import type { DumpReader, DumpReading } from './reader.ts';
+import type { DumpReader, DumpReading } from './reading.ts';
 import { parseAttachPartition, parseCopyColumns, parseTableShape, toTableKey } from './table-shape.ts';
 
 const DATA_BLOCK = 1;

@@ -8,7 +8,8 @@ import { assertNotConverted } from './converted.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
 import { createClusterDumpReader } from './plain-dump.ts';
-import { type DumpReading, runDumpReader } from './reader.ts';
+import { runDumpReader } from './reader.ts';
+import { type DumpReading } from './reading.ts';
 import { createTarDumpReader } from './tar-dump.ts';
 
 export interface DumpFileOptions {

@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import { Instant } from '../../../core/names.ts';
+import { type Instant, toInstant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -49,7 +49,7 @@ export interface DumpOptions extends ToolOptions {
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   const connection = parseConnection(source);
   options.signal?.throwIfAborted();
-  const startedAt = options.opened?.at ?? getCurrentInstant(options.clock);
+  const startedAt = options.opened?.at ?? toInstant(options.clock.now());
   const snapshot = options.opened?.snapshot ?? (await openSnapshot(connection, options));
   const captured = withResource(snapshot, options.signal, async () => {
     const tool = await findDumpTool(connection, snapshot.serverVersion, options);
@@ -58,10 +58,8 @@ export async function dumpDatabase(source: PostgresSource, options: DumpOptions)
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
     return { reading, artifacts: [artifact], notes: { ...snapshot.notes, ...options.opened?.notes }, versions };
   });
-  return { startedAt, ...(await captured), endedAt: getCurrentInstant(options.clock) };
+  return { startedAt, ...(await captured), endedAt: toInstant(options.clock.now()) };
 }
-
-const getCurrentInstant = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());
 
 async function storeDump(connection: Connection, snapshot: Snapshot, options: DumpOptions): Promise<Artifact> {
   const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];

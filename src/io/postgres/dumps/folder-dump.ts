@@ -13,7 +13,7 @@ import {
 import { readHead, type TocEntry } from './archive-toc.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { parseBytes } from './parser.ts';
-import type { DumpReading } from './reader.ts';
+import type { DumpReading } from './reading.ts';
 import { hasRows, TOC_FILE } from './tar-dump.ts';
 
 /** Number of files read at once. Each is decompressed on its own thread. */

@@ -1,5 +1,5 @@
 import { DumpDamaged } from '../errors.ts';
-import type { DumpReader } from './reader.ts';
+import type { DumpReader } from './reading.ts';
 
 /** A parser for a stream. It yields when it needs more bytes, and gets undefined at the end. */
 export type Parser<T> = Generator<undefined, T, Buffer | undefined>;

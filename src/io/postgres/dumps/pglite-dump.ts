@@ -1,6 +1,6 @@
 import type { PGlite } from '@electric-sql/pglite';
 import { pgDump } from '@electric-sql/pglite-tools/pg_dump';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { DumpOptions } from './dump.ts';
 import { readDump } from './reader.ts';
@@ -19,7 +19,7 @@ type PgliteDumpOptions = Pick<DumpOptions, 'readPositions' | 'store' | 'clock' |
  * `DumpDamaged`, or the error of `readPositions` or `store`.
  */
 export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): Promise<Captured> {
-  const startedAt = Instant.parse(options.clock.now().toISOString());
+  const startedAt = toInstant(options.clock.now());
   const { rows } = await database.query<{ path: string }>(`SELECT current_setting('search_path') AS path`);
   const file = await pgDump({ pg: database, args: [...DUMP_ARGS] });
   // The connection is still in pg_dump's transaction, with its settings. Restore the search_path for other users.
@@ -33,7 +33,7 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
   options.onProgress?.({ bytes: bytes.length, of: bytes.length });
   const artifact = await options.store(toSingleChunkStream(bytes));
   const versions = { server: `PGlite ${summary.serverVersion}`, pg_dump: summary.dumpVersion ?? 'unknown' };
-  const endedAt = Instant.parse(options.clock.now().toISOString());
+  const endedAt = toInstant(options.clock.now());
   return { startedAt, endedAt, artifacts: [artifact], reading, versions, notes: {} };
 }
 

@@ -4,7 +4,7 @@ import { createCopyRowReader, createCopyRowSkipper, decodeByteString } from './c
 import { createFactFolds, type FactFolds, type RowSink } from './fold-facts.ts';
 import { createInsertHandler } from './insert-statement.ts';
 import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, refill } from './parser.ts';
-import type { DumpReader, DumpReading } from './reader.ts';
+import type { DumpReader, DumpReading } from './reading.ts';
 import { type OpenQuote, scanStatementEnd } from './sql-statement.ts';
 import {
   parseAttachPartition,

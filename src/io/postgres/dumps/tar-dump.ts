@@ -1,9 +1,10 @@
 import type { FactQuery } from '../../../core/sets/facts.ts';
+import { countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from '../../compression/tar-header.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { assertRowsComplete, buildArchiveReading, createArchiveFolds, createEntryRowReader } from './archive.ts';
 import { readHead, type TocEntry } from './archive-toc.ts';
 import { createParsingReader, getBytesRead, hasMore, type Input, type Parser, readByte, refill } from './parser.ts';
-import type { DumpReader, DumpReading } from './reader.ts';
+import type { DumpReader, DumpReading } from './reading.ts';
 
 /**
  * Reads `pg_dump`'s tar format from a stream: the table of contents first, then a file for each table's rows. Two empty
@@ -12,33 +13,27 @@ import type { DumpReader, DumpReading } from './reader.ts';
 export const createTarDumpReader = (queries: readonly FactQuery[]): DumpReader =>
   createParsingReader((input) => readTar(input, queries));
 
-const BLOCK_BYTES = 512;
 export const TOC_FILE = 'toc.dat';
-
-interface Member {
-  readonly name: string;
-  readonly size: number;
-}
 
 function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpReading> {
   const first = yield* readMemberHeader(input);
-  if (first?.name !== TOC_FILE) {
-    const what = `it is a tar archive that begins with ${first?.name ?? 'nothing'}, not with ${TOC_FILE}`;
+  if (first?.path !== TOC_FILE) {
+    const what = `it is a tar archive that begins with ${first?.path ?? 'nothing'}, not with ${TOC_FILE}`;
     throw new UnsupportedDump(what, 'If it has the folder of a dump, unpack it with `tar -xf`, and give the folder.');
   }
   const start = getBytesRead(input);
   const head = yield* readHead(input, 'files');
-  yield* consumeBytes(input, padToBlock(first.size) - (getBytesRead(input) - start), TOC_FILE);
+  yield* consumeBytes(input, first.size + countTarPadding(first.size) - (getBytesRead(input) - start), TOC_FILE);
   const folds = createArchiveFolds(head, queries);
   const pendingEntries = new Map(head.entries.filter(hasRows).map((entry) => [entry.file, entry]));
   for (let member = yield* readMemberHeader(input); member !== undefined; member = yield* readMemberHeader(input)) {
-    const { name, size } = member;
+    const { path: name, size } = member;
     const entry = pendingEntries.get(name);
     pendingEntries.delete(name);
     const rows = entry === undefined ? undefined : createEntryRowReader(entry, head, folds);
     yield* consumeBytes(input, size, name, rows?.feed);
     if (rows !== undefined && entry !== undefined) assertRowsComplete(rows, entry);
-    yield* consumeBytes(input, padToBlock(size) - size, name);
+    yield* consumeBytes(input, countTarPadding(size), name);
   }
   const [missing] = pendingEntries.values();
   if (missing !== undefined) throw new DumpDamaged(`it has no data of ${missing.tag}`);
@@ -50,19 +45,15 @@ function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpReadi
 /** Whether an entry has a file with a table's rows. Excludes large objects, whose file names vary by version. */
 export const hasRows = ({ hasData, kind }: TocEntry): boolean => hasData && kind === 'TABLE DATA';
 
-const padToBlock = (size: number): number => Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES;
-
-/** Reads the tar header of the next file. Undefined at the end of the archive. */
-function* readMemberHeader(input: Input): Parser<Member | undefined> {
+/** Reads the tar header of the next file, and ignores its checksum. Undefined at the end of the archive. */
+function* readMemberHeader(input: Input): Parser<TarHeader | undefined> {
   const within = 'the header of a file';
-  const head = Buffer.alloc(BLOCK_BYTES);
-  for (let at = 0; at < BLOCK_BYTES; at += 1) head[at] = yield* readByte(input, within);
+  const head = Buffer.alloc(TAR_BLOCK_BYTES);
+  for (let at = 0; at < TAR_BLOCK_BYTES; at += 1) head[at] = yield* readByte(input, within);
   if (head.every((byte) => byte === 0)) return undefined;
-  const text = (start: number, end: number) => head.toString('latin1', start, end).replace(/\0.*$/s, '');
-  // Sizes from 8 GiB on are binary, with the first bit set.
-  const size = (head[124] ?? 0) >= 0x80 ? Number(head.readBigUInt64BE(128)) : Number.parseInt(text(124, 136), 8);
-  if (!Number.isSafeInteger(size)) throw new DumpDamaged(`${text(0, 100)} has no valid size`);
-  return { name: text(0, 100), size };
+  const header = parseTarHeader(head);
+  if (Number.isNaN(header.size)) throw new DumpDamaged(`${header.path} has no valid size`);
+  return header;
 }
 
 /** Consumes `count` bytes, and passes them to the optional callback. A chunk is valid only during the call. */

@@ -8,7 +8,7 @@ import { defineError } from '../../../core/errors.ts';
 import { createCompressedReader } from '../../compression/decompress.ts';
 import { createZstdFrameReader } from '../../compression/zstd-frames.ts';
 import { sha256 } from '../../digest.ts';
-import { startProgram } from '../program.ts';
+import { runProgram } from '../program.ts';
 import { getCacheFolder } from './cache.ts';
 import { type CondaPackage, downloadCondaFile, type FetchOptions, PostgresNotFetched } from './download.ts';
 import { CONDA_PACKAGES } from './pinned.ts';
@@ -136,14 +136,7 @@ async function runToCompletion(
   { environment, signal }: FetchOptions,
   input?: Buffer,
 ): Promise<void> {
-  signal.throwIfAborted();
-  const program = startProgram({ argv, environment });
-  const stopOnAbort = () => void program.stop();
-  signal.addEventListener('abort', stopOnAbort, { once: true });
-  program.stdin.end(input);
-  program.stdout.resume();
-  const { status, stderr: said } = await program.ended;
-  signal.removeEventListener('abort', stopOnAbort);
-  signal.throwIfAborted();
-  if (status !== 0) throw new PostgresNotFetched(`${argv.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
+  const { status, stderr } = await runProgram({ argv, environment }, { input, signal });
+  if (status !== 0)
+    throw new PostgresNotFetched(`${argv.slice(0, 2).join(' ')} exited with status ${status}: ${stderr}`);
 }

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary } from '../../../core/replication/posture.ts';
 import type { Connection } from '../connection.ts';
-import { queryValue, type Session } from '../sessions/session.ts';
+import { queryValue } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 import { assertNotReplica } from '../sessions/snapshot.ts';
 
 /** SQL that identifies a running server by system id and start time. A primary and its standbys share the system id. */

@@ -3,7 +3,8 @@ import type { StandbyState } from '../../../core/replication/failover.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable } from '../errors.ts';
 import { beginSnapshot, createFactsQuerier } from '../sessions/query-facts.ts';
-import { openSession, queryValue, quoteLiteral, type Session } from '../sessions/session.ts';
+import { openSession, queryValue, quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
 import { SERVER_ID_SQL } from './primary.ts';
 

@@ -1,5 +1,6 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 
 /** A connection to a database that is not the server's own. */
 export interface DatabaseClient {

@@ -3,7 +3,8 @@ import type { ArchiveHead, TocEntry } from '../dumps/archive-toc.ts';
 import { splitStatements } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 import { describeUnusableTablespace, type ServerFacts } from './facts.ts';
 
 /** Options of CREATE DATABASE. Values are SQL: `ENCODING` is `'UTF8'`. */

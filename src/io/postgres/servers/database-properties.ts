@@ -1,5 +1,6 @@
 import { quoteIdentifier } from '../quote.ts';
-import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 import { ACTS_AS, buildMembershipGrant } from './facts.ts';
 
 /** The owner of a database, and the connected user. */

@@ -6,7 +6,8 @@ import { type Connection, type PostgresSource, parseConnection } from '../connec
 import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../errors.ts';
 import { classifyFailure } from '../failures.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { openSession, queryValue, quoteLiteral, type Session } from '../sessions/session.ts';
+import { openSession, queryValue, quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 import { createStatementRunner } from '../sessions/statement-runner.ts';
 import type { ToolOptions } from '../tools.ts';
 import { countChangedRows, type DatabaseClient, listDatabaseClients } from './clients.ts';
@@ -230,13 +231,18 @@ async function dropDatabase(session: Session, name: string, there: Connection, o
   const subscriptions = await session.queryRows(
     `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${quoteLiteral(name)}`,
   );
-  const inside = subscriptions.length === 0 ? undefined : await openSession(there, options);
-  for (const [subscription] of subscriptions) {
-    const one = quoteIdentifier(subscription ?? '');
-    for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside?.run(`ALTER SUBSCRIPTION ${one} ${how}`);
-    await inside?.run(`DROP SUBSCRIPTION ${one}`);
+  if (subscriptions.length > 0) {
+    const inside = await openSession(there, options);
+    try {
+      for (const [subscription] of subscriptions) {
+        const one = quoteIdentifier(subscription ?? '');
+        for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside.run(`ALTER SUBSCRIPTION ${one} ${how}`);
+        await inside.run(`DROP SUBSCRIPTION ${one}`);
+      }
+    } finally {
+      await inside.close();
+    }
   }
-  await inside?.close();
   const [template] = await session.queryRows(
     `SELECT 1 FROM pg_database WHERE datistemplate AND datname = ${quoteLiteral(name)}`,
   );

@@ -1,5 +1,6 @@
 import { quoteIdentifier } from '../quote.ts';
-import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 
 /** What a server has and what the connected user may do, as far as a restore needs it. */
 export interface ServerFacts {

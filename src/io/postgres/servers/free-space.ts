@@ -1,9 +1,8 @@
 import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import type { Connection } from '../connection.ts';
-import { startProgram } from '../program.ts';
-import type { Session } from '../sessions/session.ts';
+import { runProgram } from '../program.ts';
+import type { Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
 
 /** Free disk space in a server's data folder. Undefined on another machine, or without permission to see it. */
@@ -37,10 +36,7 @@ async function readFreeSpaceViaDf(
   argv: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number | undefined> {
-  const df = startProgram({ argv, environment });
-  df.stdin.end();
-  const stdout = await text(df.stdout);
-  await df.ended;
-  const kibibytes = stdout.trim().split('\n').at(-1)?.split(/\s+/)[3];
+  const { stdout } = await runProgram({ argv, environment });
+  const kibibytes = stdout.toString().trim().split('\n').at(-1)?.split(/\s+/)[3];
   return /^\d+$/.test(kibibytes ?? '') ? Number(kibibytes) * 1024 : undefined;
 }

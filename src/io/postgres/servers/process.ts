@@ -1,8 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { makeIdempotent, readOutputTail, spawnDetached } from '../../process/child.ts';
+import { wrapInKeeper } from '../../process/keeper.ts';
 import { reserveFreePorts } from '../../supervised-program.ts';
 
 /** The user that runs PostgreSQL; empty for the current user. */
@@ -14,20 +16,6 @@ export interface ServerProcess {
   /** Stops the server immediately and deletes its folder. Idempotent. */
   stop(): Promise<void>;
 }
-
-/**
- * Runs the server, and stops it when stdin closes, which also happens if this process is killed. `$1` is the folder
- * to delete afterwards. `cat` must not hold our stdout open, and the server must not hold our stdin.
- */
-const SUPERVISOR_SCRIPT = `
-exec 3<&0
-folder=$1; shift
-"$@" </dev/null 3<&- & server=$!
-{ cat <&3 >/dev/null; kill -QUIT "$server"; } 2>/dev/null & watcher=$!
-exec 3<&-
-wait "$server"
-kill "$watcher" 2>/dev/null
-rm -rf -- "$folder" 2>/dev/null`;
 
 const READY_TIMEOUT_MS = 30_000;
 
@@ -47,36 +35,26 @@ export async function startServer(
     ...flags.flatMap(([k, v]) => ['-c', `${k}=${v}`]),
   ];
   const log = await open(join(folder, 'server.log'), 'w+', 0o600);
-  const supervisor = spawn('/bin/sh', ['-c', SUPERVISOR_SCRIPT, 'sh', folder, ...server], {
-    ...owner,
-    cwd: folder,
-    // A separate session, so that Ctrl-C in a terminal does not reach the server directly.
-    detached: true,
-    stdio: ['pipe', log.fd, log.fd],
-  });
+  const argv = wrapInKeeper(server, { signal: 'QUIT', target: 'program', deleteAfter: folder });
+  const supervisor = spawnDetached(argv, { ...owner, cwd: folder, stdio: ['pipe', log.fd, log.fd] });
   // The server must not keep this process running.
   supervisor.unref();
   const stop = createStopFunction(supervisor, folder, log);
   if (await waitUntilReady(supervisor, folder)) return { port, stop };
-  const logTail = await readLogTail(log);
+  const logTail = await readOutputTail(log, 1000);
   await stop();
   return logTail === '' ? `no answer within ${READY_TIMEOUT_MS / 1000} s` : logTail;
 }
 
 function createStopFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
   const ended = once(supervisor, 'exit');
-  const shutDown = async () => {
+  return makeIdempotent(async () => {
     supervisor.ref();
     supervisor.stdin?.destroy();
     await ended;
     await log.close();
     await rm(folder, { recursive: true, force: true });
-  };
-  let ending: Promise<void> | undefined;
-  return () => {
-    ending ??= shutDown();
-    return ending;
-  };
+  });
 }
 
 /** The eighth line of PostgreSQL's pid file has its state. */
@@ -87,10 +65,4 @@ async function waitUntilReady(supervisor: ChildProcess, folder: string): Promise
     await sleep(10);
   }
   return false;
-}
-
-async function readLogTail(log: FileHandle): Promise<string> {
-  const { size } = await log.stat();
-  const { buffer, bytesRead } = await log.read(Buffer.alloc(1000), 0, 1000, Math.max(0, size - 1000));
-  return buffer.toString('utf8', 0, bytesRead).trim();
 }

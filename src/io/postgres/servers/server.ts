@@ -1,10 +1,9 @@
-import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { defineError } from '../../../core/errors.ts';
+import { defineError, getErrorMessage } from '../../../core/errors.ts';
+import { runProgram } from '../program.ts';
 import {
   formatInstallRemedy,
   listToolFolders,
@@ -13,8 +12,6 @@ import {
   type ToolFolder,
 } from '../tool-folder.ts';
 import { type Owner, type ServerProcess, startServer } from './process.ts';
-
-const execFileAsync = promisify(execFile);
 
 /** A temporary PostgreSQL on loopback. It ends with this process at the latest, and deletes its files. */
 export interface ThrowawayPostgres {
@@ -137,17 +134,13 @@ async function initDataFolder(tools: string, dir: string, password: string, owne
   try {
     await writeFile(passwordFile, password, { mode: 0o600, flag: 'wx' });
     if (owner.uid !== undefined) for (const path of [passwordFile, folder]) await chown(path, owner.uid, owner.gid);
-    await execFileAsync(join(tools, 'initdb'), [...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'], {
-      ...owner,
-      cwd: folder,
-    });
+    const argv = [join(tools, 'initdb'), ...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'];
+    const { status, signal, stderr } = await runProgram({ argv, environment: process.env, cwd: folder, owner });
+    if (status !== 0) throw new Error(stderr || `it exited with ${signal ?? status}`);
     await rm(passwordFile);
     return folder;
   } catch (cause) {
     await rm(folder, { recursive: true, force: true });
-    const stderr = cause instanceof Error && 'stderr' in cause ? String(cause.stderr).trim() : '';
-    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${stderr === '' ? String(cause) : stderr}`, {
-      cause,
-    });
+    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${getErrorMessage(cause)}`, { cause });
   }
 }

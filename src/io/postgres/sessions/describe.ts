@@ -1,6 +1,7 @@
 import { quoteIdentifier } from '../quote.ts';
 import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database-options.ts';
-import { queryValue, quoteLiteral, type Session } from './session.ts';
+import { queryValue, quoteLiteral } from './session.ts';
+import { type Session } from './session-port.ts';
 
 /** Notes about a database for the receipt: its size, or SQL or names, one on each line. Never a setting's value. */
 const DATABASE_NOTES = ['database', 'bytes', 'roles', 'extensions', 'settings', 'superuser', 'undumped'] as const;

@@ -1,6 +1,6 @@
 import type { Connection } from '../connection.ts';
 import { PoolerInBetween } from '../errors.ts';
-import type { Session } from './session.ts';
+import type { Session } from './session-port.ts';
 
 /** Poolers with a known host name, and the direct address of their database. */
 const KNOWN_POOLERS: readonly { readonly host: RegExp; readonly pooler: string; readonly direct: string }[] = [

@@ -1,11 +1,12 @@
 import { createInterface } from 'node:readline';
+import pLimit from 'p-limit';
 import type { Connection } from '../connection.ts';
 import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { classifyFailure } from '../failures.ts';
 import type { Program } from '../program.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
 import { assertNoSharedBackend } from './pooler.ts';
-import type { Session, SqlRow } from './session.ts';
+import type { Session, SqlRow } from './session-port.ts';
 
 /** No settings file, prompt or headings. The first error ends psql and shows its code. */
 const ARGS = ['-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose'];
@@ -32,13 +33,8 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
       response.push(line.value);
     }
   };
-  // Runs one query at a time.
-  let queue: Promise<unknown> = Promise.resolve();
-  const enqueueQuery = (sql: string): Promise<string[]> => {
-    const response = queue.then(() => sendAndRead(sql));
-    queue = response.catch(() => undefined);
-    return response;
-  };
+  const oneAtATime = pLimit(1);
+  const enqueueQuery = (sql: string): Promise<string[]> => oneAtATime(sendAndRead, sql);
   const session: Session = {
     run: async (command) => void (await enqueueQuery(`${command};`)),
     queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),

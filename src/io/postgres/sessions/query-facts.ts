@@ -2,7 +2,8 @@ import type { QueryFacts } from '../../../core/ports.ts';
 import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
 import { buildRowsAnswer, getQueriedColumns, sortAndLimitAnswers } from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
-import { applySettings, quoteLiteral, type Session } from './session.ts';
+import { applySettings, quoteLiteral } from './session.ts';
+import { type Session } from './session-port.ts';
 
 /** A table in the server's catalogue. */
 interface FoundTable {

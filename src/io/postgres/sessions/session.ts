@@ -3,19 +3,10 @@ import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { assertNotPoolerHost } from './pooler.ts';
 import { openPsqlSession } from './psql.ts';
+import { type Session } from './session-port.ts';
 import { openTcpSession } from './tcp.ts';
 
-/** Values in PostgreSQL's text format; null is NULL. */
-export type SqlRow = readonly (string | null)[];
-
-/** One open connection. After an error it cannot be used again. Methods reject with a subclass of `CaptureFailed`. */
-export interface Session {
-  run(command: string): Promise<void>;
-  /** `query` is a SELECT without a semicolon. Its rows must fit into memory. */
-  queryRows(query: string): Promise<SqlRow[]>;
-  /** Never rejects. The server rolls back an open transaction. May be called again. */
-  close(): Promise<void>;
-}
+export type { Session } from './session-port.ts';
 
 /**
  * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with

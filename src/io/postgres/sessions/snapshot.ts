@@ -5,7 +5,8 @@ import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { describeDatabase } from './describe.ts';
 import { beginSnapshot, createFactsQuerier } from './query-facts.ts';
-import { openSession, queryValue, type Session } from './session.ts';
+import { openSession, queryValue } from './session.ts';
+import { type Session } from './session-port.ts';
 
 /** A snapshot of a database. It stays the same until it is closed. */
 export interface Snapshot {

@@ -1,9 +1,11 @@
 import { isNativeError } from 'node:util/types';
+import { getErrorCode } from '../../../core/errors.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import { quoteIdentifier } from '../quote.ts';
 import type { ToolOptions } from '../tools.ts';
-import { applySettings, openSession, type Session } from './session.ts';
+import { applySettings, openSession } from './session.ts';
+import { type Session } from './session-port.ts';
 
 /** The server's rejection of a statement: its SQLSTATE (PostgreSQL, appendix A) and its message. */
 export interface Refusal {
@@ -85,7 +87,7 @@ const SERVER_FAILURE_CODES = /^(?:08|53|57P|58030|XX)/;
 export function toRefusal(error: unknown): Refusal | undefined {
   if (!(error instanceof CaptureFailed) || !isNativeError(error.cause)) return undefined;
   const { cause } = error;
-  const code = 'code' in cause && typeof cause.code === 'string' ? cause.code : '';
+  const code = getErrorCode(cause) ?? '';
   return /^(?:\d|P0|HV|F0)[0-9A-Z]{3,4}$/.test(code) && !SERVER_FAILURE_CODES.test(code)
     ? { code, why: cause.message }
     : undefined;

@@ -3,11 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { isNativeError } from 'node:util/types';
 import pg from 'pg';
+import { getErrorCode } from '../../../core/errors.ts';
 import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
 import { classifyFailure } from '../failures.ts';
 import { assertNoPooler } from './pooler.ts';
-import type { Session, SqlRow } from './session.ts';
+import type { Session, SqlRow } from './session-port.ts';
 
 const CLOSE_TIMEOUT_MS = 5000;
 
@@ -90,7 +91,7 @@ async function connect(connection: Connection): Promise<pg.Client> {
   }
   // The server's detail says which permission is missing.
   const detail = failure instanceof pg.DatabaseError && failure.detail !== undefined ? `: ${failure.detail}` : '';
-  throw classifyFailure(why + detail, connection, { code: getErrorCode(failure), cause: failure });
+  throw classifyFailure(why + detail, connection, { code: getErrorCode(failure) ?? '', cause: failure });
 }
 
 function createClient(
@@ -117,10 +118,7 @@ function createClient(
 
 const isTlsError = (error: unknown): boolean => getErrorMessage(error).includes('SSL');
 /** Whether the server refused the login. It may still accept the other mode, with or without TLS. */
-const isLoginRefusal = (error: unknown): boolean => getErrorCode(error).startsWith('28');
-
-const getErrorCode = (error: unknown): string =>
-  isNativeError(error) && 'code' in error && typeof error.code === 'string' ? error.code : '';
+const isLoginRefusal = (error: unknown): boolean => getErrorCode(error)?.startsWith('28') === true;
 
 /** If several addresses failed, the error has no message of its own, so join theirs. */
 function getErrorMessage(error: unknown): string {
@@ -131,4 +129,4 @@ function getErrorMessage(error: unknown): string {
 }
 
 const toCaptureFailure = (cause: unknown, connection: Connection) =>
-  classifyFailure(getErrorMessage(cause), connection, { code: getErrorCode(cause), cause });
+  classifyFailure(getErrorMessage(cause), connection, { code: getErrorCode(cause) ?? '', cause });

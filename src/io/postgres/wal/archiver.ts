@@ -1,5 +1,6 @@
 import { RECOVERY_TARGETS } from '../../../core/restore/server-steps.ts';
-import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { type Session } from '../sessions/session-port.ts';
 
 /** The state of a server's WAL archiving, from `pg_stat_archiver`. */
 export interface Archiver {

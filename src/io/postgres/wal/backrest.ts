@@ -6,7 +6,7 @@ import { decompressBzip2 } from '../../compression/bzip2.ts';
 import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { CompressionDamaged } from '../../file-errors.ts';
-import { startProgram } from '../program.ts';
+import { runProgram } from '../program.ts';
 import { isWalSegment } from './records.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */
@@ -71,11 +71,12 @@ export interface Backrest {
 
 export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.ProcessEnv): Backrest {
   const runBackrest = async (args: readonly string[]): Promise<Buffer> => {
-    const program = startProgram({ argv: [...via, 'pgbackrest', ...args], environment });
-    program.stdin.end();
-    const [stdout, { status, stderr: said }] = await Promise.all([buffer(program.stdout), program.ended]);
+    const { status, stdout, stderr } = await runProgram({ argv: [...via, 'pgbackrest', ...args], environment });
     if (status === 0) return stdout;
-    throw new ArchiveUnusable(stanza, (said || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`);
+    throw new ArchiveUnusable(
+      stanza,
+      (stderr || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`,
+    );
   };
   const query = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
     const stdout = await runBackrest([...args, '--output=json']);

@@ -42,7 +42,9 @@ function computeLogsBloom(bytes: Uint8Array, at: number, end: number, keccak: Ke
       bloom[byte] = (bloom[byte] ?? 0) | (1 << (bit & 7));
     }
   };
-  const [logs, log, topics]: [number[], number[], number[]] = [[], [], []];
+  const logs: number[] = [];
+  const log: number[] = [];
+  const topics: number[] = [];
   const count = readItemOffsets(bytes, at, end, logs);
   for (let n = 0; n < count; n++) {
     readItemOffsets(bytes, logs[n] ?? 0, logs[n + 1] ?? 0, log);

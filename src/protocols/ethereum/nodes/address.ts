@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { defineError } from '../../../core/errors.ts';
 
 /** Credentials for a node: HTTP basic authentication or a bearer token. */
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };
@@ -27,16 +27,10 @@ export interface RpcEndpoint {
 }
 
 /** The address or the login of a node cannot be used. The message shows neither. */
-export class NodeAddressInvalid extends LedgerholdError {
-  override readonly name = 'NodeAddressInvalid';
-  readonly kind = 'usage';
-  constructor(node: string, problem: string) {
-    super(
-      `the address of ${node} cannot be used: ${problem}`,
-      'Correct it in the config, or in the secret that the config names.',
-    );
-  }
-}
+export const NodeAddressInvalid = defineError('NodeAddressInvalid', 'usage', (node: string, problem: string) => [
+  `the address of ${node} cannot be used: ${problem}`,
+  'Correct it in the config, or in the secret that the config names.',
+]);
 
 /** Describes what is wrong with a URL and how to fix it; undefined if it is valid. Ignores user and password. */
 export function findAddressProblem(url: string): string | undefined {

@@ -7,7 +7,7 @@ import {
   NodeBehind,
 } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { NodeHead } from './chain-source.ts';
@@ -83,7 +83,7 @@ interface Poll {
 }
 
 async function findAgreementBelowTop(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
-  for (let [number, stride] = [top, 1]; ; stride *= 2) {
+  for (let number = top, stride = 1; ; stride *= 2) {
     const vote = await poll.queryBlock(number);
     if (vote.agreed) return vote;
     if (number === bottom) return undefined;
@@ -145,7 +145,7 @@ export const queryValidators = (
 
 async function queryValidator(validator: ChainNode, { number, hash }: BlockRef, props: QueryProps): Promise<Answer> {
   const reply = await callWithTimeout((signal) => validator.fetchHashes([number], signal), props);
-  const answer = { validator: validator.name, at: Instant.parse(props.clock.now().toISOString()), number };
+  const answer = { validator: validator.name, at: toInstant(props.clock.now()), number };
   if ('failure' in reply) return { ...answer, hash: null, outcome: 'silent', detail: reply.failure };
   const [validatorHash] = reply.value;
   if (validatorHash === undefined) return { ...answer, hash: null, outcome: 'behind' };

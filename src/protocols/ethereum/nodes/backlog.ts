@@ -1,7 +1,7 @@
 import { describeAnswer, type Evidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { Instant } from '../../../core/names.ts';
+import { type Instant, toInstant } from '../../../core/names.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { createBlockLayout, readLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
@@ -72,7 +72,7 @@ async function readFirstMissingTime(
 ): Promise<Instant> {
   const next = await (holder && readBlockTimestamp(holder, end.number + 1, signal).catch(ignoreNodeFailure));
   const timestamp = next ?? (await readBlockTimestamp(monitor, end.number, signal));
-  return Instant.parse(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)).toISOString());
+  return toInstant(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)));
 }
 
 /** Caps the timestamp of an unconfirmed block, which could be any number. */

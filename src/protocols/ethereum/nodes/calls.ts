@@ -1,6 +1,6 @@
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
-import { type RetryTiming, withRetry } from '../../retry.ts';
+import { type RetryTiming, withNetworkRetry } from '../../retry.ts';
 import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
 import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 
@@ -18,7 +18,7 @@ export async function callAll(
   signal: AbortSignal,
 ): Promise<readonly RpcOutcome[]> {
   if (calls.length === 0) return [];
-  const batch = await withRetry(node.patience, signal, () => sendBatch(node, calls, signal));
+  const batch = await withNetworkRetry(node.patience, signal, () => sendBatch(node, calls, signal));
   if (batch.kind === 'answers' && batch.outcomes.every((outcome) => outcome !== undefined)) return batch.outcomes;
   const [only] = calls;
   if (calls.length === 1) throw new NotJsonRpc(node.name, `it does not answer ${only?.method}`);

@@ -1,6 +1,6 @@
 import type { RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc } from '../../../io/json-rpc-errors.ts';
-import { withRetry } from '../../retry.ts';
+import { withNetworkRetry } from '../../retry.ts';
 import { type BlockMethod, isTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';
 import type { ReadBlock } from './block-response.ts';
@@ -64,7 +64,7 @@ async function fetchRange(
   while (wanted.length > 0) {
     let requested = wanted.slice(0, Math.min(limit, size.next()));
     const before = received.size;
-    await withRetry(
+    await withNetworkRetry(
       source.node.patience,
       signal,
       () => fetchBatch(source, requested, received, size, signal),

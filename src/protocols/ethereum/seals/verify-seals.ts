@@ -1,4 +1,5 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import type { ChainFileReport, ChainProblem } from '../report.ts';
 import { type Consensus, computeQuorum, startsEpoch } from './consensus.ts';
 import { SealsWrong, ValidatorsUnknown, ValidatorsWrong } from './errors.ts';
@@ -215,7 +216,9 @@ const toBlockProblem = (block: number, { name, message }: LedgerholdError): Chai
 });
 
 const describeOtherBlocks = ({ blocks, last, isMixed }: SealGroup): string =>
-  blocks === 1 ? '' : `; ${isMixed ? 'wrong seals also' : 'the same'} in ${blocks - 1} more blocks, up to ${last}`;
+  blocks === 1
+    ? ''
+    : `; ${isMixed ? 'wrong seals also' : 'the same'} in ${formatCount(blocks - 1, 'more block')}, up to ${last}`;
 
 function findUnsealedProblems(number: number, { engine, merges }: Consensus): ChainProblem[] {
   if (engine === 'none') return [];
@@ -257,7 +260,7 @@ function findCliqueSealProblem(
   const pause = Math.floor(inForce.size / 2) + 1;
   const waited = since ?? first - (signed.get(proposer) ?? -Infinity);
   return waited < pause
-    ? `${proposer} sealed block ${first - waited} and may seal again ${pause} blocks later`
+    ? `${proposer} sealed block ${first - waited} and may seal again ${formatCount(pause, 'block')} later`
     : undefined;
 }
 

@@ -1,3 +1,4 @@
+import { formatCount } from '../../../core/format-count.ts';
 import type { NodeCheck, NodeFinding } from '../../ledger.ts';
 import { compareChains, describeComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';
@@ -104,7 +105,9 @@ async function checkStandbyWallet({ node, from, to }: StandbyPair): Promise<Node
   const subscriptions = [...known, ...unknown];
   const remedy = `Run \`ledgerhold multichain sync-standby --node ${node.name}\`, and again after each new address or subscription.`;
   return [
-    ...(missing.length === 0 ? [] : [`${missing.length} addresses, such as ${missing[0]?.address}`]),
+    ...(missing.length === 0
+      ? []
+      : [`${formatCount(missing.length, 'address', 'addresses')}, such as ${missing[0]?.address}`]),
     ...(subscriptions.length === 0 ? [] : [`the subscriptions to ${joinNames(subscriptions)}`]),
   ].map((what) => ({ level: 'warn', text: `${formatStandbyName(node)} lacks ${what}`, remedy }));
 }

@@ -1,4 +1,5 @@
 import { defineError } from '../../../core/errors.ts';
+import { formatCount } from '../../../core/format-count.ts';
 
 export const StandbyMissing = defineError('StandbyMissing', 'usage', (node: string) => [
   `the config names no standby of ${node}`,
@@ -26,6 +27,6 @@ export const StandbyOutOfStep = defineError('StandbyOutOfStep', 'refused', (comp
 ]);
 
 export const StandbyBehind = defineError('StandbyBehind', 'external', (standby: string, missing: readonly string[]) => [
-  `${standby} still lacks ${missing.length} addresses, such as ${missing[0]}: the wallet changes faster than it is copied`,
+  `${standby} still lacks ${formatCount(missing.length, 'address', 'addresses')}, such as ${missing[0]}: the wallet changes faster than it is copied`,
   'Run this again when fewer addresses are created.',
 ]);

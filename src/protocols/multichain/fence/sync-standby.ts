@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { formatCount } from '../../../core/format-count.ts';
 import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
@@ -60,7 +61,7 @@ async function syncStandbyWallet(
   const copied = { keys, others, subscriptions: known.length };
   const data = { node: node.name, addresses: all, copied, blocks, warnings };
   const text = [
-    `${standby} has all ${all} addresses of ${node.name}. Copied now: ${keys} keys, ${others} other addresses, ${known.length} subscriptions.`,
+    `${standby} has all ${all} addresses of ${node.name}. Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
     `${describeComparison(standby, node.name, level)}.`,
   ];
   if (unknown.length === 0) return { code: 'IN_SYNC', nouns: data, text };

@@ -1,3 +1,4 @@
+import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
@@ -78,7 +79,7 @@ async function compareBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: 
   const when = `at the capture (block ${lastBlock.height})`;
   return differing.length === 0
     ? `of all ${addresses.length} addresses as ${when}`
-    : `of ${differing.length} addresses other than ${when}, such as ${differing[0]}`;
+    : `of ${formatCount(differing.length, 'address', 'addresses')} other than ${when}, such as ${differing[0]}`;
 }
 
 const formatAmounts = (balance: Balance = []): string =>

@@ -121,7 +121,7 @@ async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint
   };
   let ahead: Promise<Buffer> | undefined;
   try {
-    for (let [at, next] = [0, read(0)]; at < size; ) {
+    for (let at = 0, next = read(0); at < size; ) {
       const bytes = await next;
       at += bytes.length;
       if (at < size) ahead = next = read(at);

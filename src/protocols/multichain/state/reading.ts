@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { tryParseJson } from '../../../core/json.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { ContentReader } from '../../protocol.ts';
 import { buildCopiedKeysCounter, ChainParameters, KEY_COUNT } from '../document.ts';
@@ -70,7 +71,7 @@ function createStateReader(): StateReader {
       tar.end();
       const [first] = missing;
       if (first !== undefined) throw new TarDamaged(`it has no ${first}`);
-      const parsed = StateRecord.safeParse(parseJson(getFileBytes(RECORD_PATH)));
+      const parsed = StateRecord.safeParse(tryParseJson(getFileBytes(RECORD_PATH)));
       if (!parsed.success) throw new TarDamaged(`it has no valid ${RECORD_PATH}`);
       const { form } = parsed.data;
       const ownedAddresses = form && extractOwnedAddresses(getFileBytes(WALLET_PATH), form);
@@ -78,14 +79,6 @@ function createStateReader(): StateReader {
       return toStateReading(parsed.data, ownedAddresses);
     },
   };
-}
-
-function parseJson(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString());
-  } catch {
-    return undefined;
-  }
 }
 
 const toUnknownReading = (error: unknown): Reading => {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
@@ -80,8 +80,6 @@ async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc):
   const format = 'ledgerhold/multichain-state/1';
   return { format, chain: blockchain, height, hash, identity: handshakelocal || null, keys };
 }
-
-const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());
 
 /** Checks that the replica can be stopped and restarted safely. Otherwise a run would refuse, and store no set. */
 const replicaCheck: NodeCheck<MultiChainNode> = {

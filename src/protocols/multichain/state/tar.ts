@@ -1,10 +1,11 @@
 import { defineError } from '../../../core/errors.ts';
-
-/**
- * Block size of the ustar format (POSIX.1-1988), used here with GNU tar's extension for sizes above 8 GiB. Archives are
- * written entry by entry because they are stored in parts split between files; `tar` and libraries cannot do that.
- */
-const BLOCK = 512;
+import {
+  computeTarChecksum,
+  countTarPadding,
+  parseTarHeader,
+  TAR_BLOCK_BYTES,
+  TAR_FIELDS,
+} from '../../../io/compression/tar-header.ts';
 
 export interface TarEntry {
   /** Relative path with `/` as separator. A folder's path ends in `/`. */
@@ -22,26 +23,18 @@ export const TarDamaged = defineError('TarDamaged', 'violation', (why: string) =
 ]);
 
 /** The two empty blocks that end an archive. */
-export const TAR_END: Uint8Array = new Uint8Array(2 * BLOCK);
+export const TAR_END: Uint8Array = new Uint8Array(2 * TAR_BLOCK_BYTES);
 
 /** Returns the zeros that pad a file of `size` bytes to a full block. */
-export const createTarPadding = (size: number): Uint8Array => new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
+export const createTarPadding = (size: number): Uint8Array => new Uint8Array(countTarPadding(size));
 
-/** [offset, length] of the fields that are used here. */
-const FIELDS = {
-  name: [0, 100],
-  mode: [100, 8],
-  size: [124, 12],
-  time: [136, 12],
-  sum: [148, 8],
-  type: [156, 1],
-  magic: [257, 8],
-  prefix: [345, 155],
-} as const;
-
+/**
+ * Encodes a ustar header, with GNU tar's extension for sizes above 8 GiB. Archives are written entry by entry because
+ * they are stored in parts split between files; `tar` and libraries cannot do that.
+ */
 export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uint8Array {
-  const header = Buffer.alloc(BLOCK);
-  const put = (field: keyof typeof FIELDS, text: string) => header.write(text, FIELDS[field][0], 'utf8');
+  const header = Buffer.alloc(TAR_BLOCK_BYTES);
+  const put = (field: keyof typeof TAR_FIELDS, text: string) => header.write(text, TAR_FIELDS[field][0], 'utf8');
   const formatOctal = (value: number, digits: number) => value.toString(8).padStart(digits, '0');
   const split = splitPath(path);
   if (split === undefined) throw new RangeError(`${path} is too long for an archive`);
@@ -54,13 +47,13 @@ export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uin
   header.write(formatOctal(0, 7), 116);
   if (size < 8 ** 11) put('size', formatOctal(size, 11));
   else {
-    header[FIELDS.size[0]] = 0x80;
-    header.writeBigUInt64BE(BigInt(size), FIELDS.size[0] + 4);
+    header[TAR_FIELDS.size[0]] = 0x80;
+    header.writeBigUInt64BE(BigInt(size), TAR_FIELDS.size[0] + 4);
   }
   put('time', formatOctal(Math.floor(modifiedAt.getTime() / 1000), 11));
   put('type', path.endsWith('/') ? '5' : '0');
   put('magic', 'ustar\x0000');
-  put('sum', `${formatOctal(computeHeaderChecksum(header), 6)}\0 `);
+  put('sum', `${formatOctal(computeTarChecksum(header), 6)}\0 `);
   return header;
 }
 
@@ -69,19 +62,13 @@ export const isTarPathSupported = (path: string): boolean => splitPath(path) !==
 /** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
 function splitPath(path: string): { readonly prefix: string; readonly name: string } | undefined {
   const bytes = (text: string) => Buffer.byteLength(text);
-  if (bytes(path) <= FIELDS.name[1]) return { prefix: '', name: path };
+  if (bytes(path) <= TAR_FIELDS.name[1]) return { prefix: '', name: path };
   for (let at = path.indexOf('/'); at > 0 && at < path.length - 1; at = path.indexOf('/', at + 1)) {
     const prefix = path.slice(0, at);
     const name = path.slice(at + 1);
-    if (bytes(prefix) <= FIELDS.prefix[1] && bytes(name) <= FIELDS.name[1]) return { prefix, name };
+    if (bytes(prefix) <= TAR_FIELDS.prefix[1] && bytes(name) <= TAR_FIELDS.name[1]) return { prefix, name };
   }
   return undefined;
-}
-
-/** The checksum counts its own field as blanks. */
-function computeHeaderChecksum(header: Uint8Array): number {
-  const [start, length] = FIELDS.sum;
-  return header.reduce((sum, byte, at) => sum + (at >= start && at < start + length ? 0x20 : byte), 0);
 }
 
 export interface TarReader {
@@ -95,7 +82,7 @@ export function createTarReader(
   onEntry: (entry: TarEntry) => void,
   onBytes: (bytes: Uint8Array) => void = () => {},
 ): TarReader {
-  const block = Buffer.alloc(BLOCK);
+  const block = Buffer.alloc(TAR_BLOCK_BYTES);
   /** Bytes buffered in `block`, file bytes still to read, and padding bytes still to skip. */
   let filled = 0;
   let remaining = 0;
@@ -107,10 +94,10 @@ export function createTarReader(
       return;
     }
     if (emptyBlocks > 0) throw new TarDamaged('there is something after its end');
-    const entry = parseTarHeader(block);
+    const entry = parseTarEntry(block);
     onEntry(entry);
     remaining = entry.size;
-    padding = createTarPadding(remaining).length;
+    padding = countTarPadding(remaining);
   };
   return {
     push: (bytes) => {
@@ -126,9 +113,9 @@ export function createTarReader(
           padding -= count;
           at += count;
         } else {
-          const count = Math.min(BLOCK - filled, rest);
+          const count = Math.min(TAR_BLOCK_BYTES - filled, rest);
           block.set(bytes.subarray(at, at + count), filled);
-          filled = (filled + count) % BLOCK;
+          filled = (filled + count) % TAR_BLOCK_BYTES;
           at += count;
           if (filled === 0) read();
         }
@@ -140,18 +127,11 @@ export function createTarReader(
   };
 }
 
-function parseTarHeader(header: Buffer): TarEntry {
-  const text = (field: keyof typeof FIELDS): string => {
-    const [start, length] = FIELDS[field];
-    return header.toString('utf8', start, start + length).split('\0', 1)[0] ?? '';
-  };
-  const readOctal = (field: 'mode' | 'size' | 'time' | 'sum'): number => Number.parseInt(text(field).trim(), 8);
-  if (readOctal('sum') !== computeHeaderChecksum(header)) throw new TarDamaged('the checksum of an entry is different');
-  const [at] = FIELDS.size;
-  const size = header[at] === 0x80 ? Number(header.readBigUInt64BE(at + 4)) : readOctal('size');
-  const path = [text('prefix'), text('name')].filter((part) => part !== '').join('/');
-  if (!['0', '5'].includes(text('type')) || !Number.isSafeInteger(size)) {
-    throw new TarDamaged(`${path} is neither a file nor a folder`);
-  }
-  return { path, size, mode: readOctal('mode'), modifiedAt: new Date(readOctal('time') * 1000) };
+/** Accepts only what `encodeTarHeader` writes. */
+function parseTarEntry(block: Buffer): TarEntry {
+  const { type, checksum, ...entry } = parseTarHeader(block);
+  if (checksum !== computeTarChecksum(block)) throw new TarDamaged('the checksum of an entry is different');
+  if (!['0', '5'].includes(type) || Number.isNaN(entry.size))
+    throw new TarDamaged(`${entry.path} is neither a file nor a folder`);
+  return entry;
 }

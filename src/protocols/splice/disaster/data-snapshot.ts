@@ -1,4 +1,4 @@
-import type { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -30,7 +30,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     const migrationId = parseMigrationId(options['migrationId']);
     const health = await checkParticipantHealth(confirmed, ports);
     if (health.status === 'behind') ports.warn(health.seen);
-    const takenAt = now().toISOString() as Instant;
+    const takenAt = toInstant(now());
     const name = getSnapshotName({ node: node.name, takenAt });
     const registered = node.participant ?? findParticipantId(await ports.newestSet());
     const api = getValidatorApi(node, ports);

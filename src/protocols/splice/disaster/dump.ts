@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { tryParseJson } from '../../../core/json.ts';
 import { formatIssuePath, IdentitiesDump, isBase64, listMissingKeyPurposes } from '../identities-schema.ts';
 import { LONG_STRING_PLACEHOLDER, Outline } from './outline.ts';
 
@@ -53,13 +54,8 @@ export async function* extractMigrationDump(
 }
 
 function parseDumpFacts(outline: Buffer, fail: (why: string) => never): DumpFacts {
-  let json: unknown;
-  try {
-    json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(outline));
-  } catch {
-    // Drop the parser's message: it quotes the document, which contains private keys.
-    fail('it is not JSON, or is truncated');
-  }
+  const json = tryParseJson(outline, { fatal: true });
+  if (json === undefined) fail('it is not JSON, or is truncated');
   const parsed = SnapshotResponse.safeParse(json);
   if (!parsed.success) return fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   const { participant, participant_users, dars, ...snapshot } = parsed.data.data_snapshot;

@@ -1,6 +1,7 @@
 import type { Http, HttpResponse } from '../../../io/http.ts';
+import { withRetry } from '../../../io/retry.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { type RetryTiming, systemRetryTiming } from '../../retry.ts';
+import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../retry.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
 import { canRollForward, fetchAccessToken, fetchValidatorVersion, type ValidatorApi } from './api.ts';
 import { type DumpFacts, extractMigrationDump } from './dump.ts';
@@ -45,11 +46,12 @@ export async function fetchSnapshot<T>(
   request: SnapshotRequest,
   handlers: DumpHandlers<T>,
   ports: NodePorts,
-  { pause, random }: RetryTiming = systemRetryTiming,
+  timing: RetryTiming = systemRetryTiming,
 ): Promise<{ readonly stored: T; readonly facts: DumpFacts }> {
   const endpoint = `${api.url}/v0/admin/domain/data-snapshot`;
   const http = ports.http(api.origins, LIMITS);
-  for (let attempt = 0; ; attempt += 1) {
+  let transientError: Error | undefined;
+  const download = async () => {
     let result: { readonly stored: T; readonly facts: DumpFacts } | undefined;
     const response = await http(`${endpoint}?${buildSnapshotQuery(request).toString()}`, {
       headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
@@ -59,11 +61,12 @@ export async function fetchSnapshot<T>(
       },
     });
     if (result !== undefined) return result;
-    const seconds = RETRY_DELAYS_SECONDS[attempt];
-    if (seconds === undefined || !isRetryable(response))
-      throw await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
-    await pause(seconds * (0.5 + random()), ports.signal);
-  }
+    const error = await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
+    if (isRetryable(response)) transientError = error;
+    throw error;
+  };
+  const pause = createJitteredPause(timing, ports.signal);
+  return withRetry(download, { delays: RETRY_DELAYS_SECONDS, pause, isRetryable: (error) => error === transientError });
 }
 
 function buildSnapshotQuery({ at, isForced, migrationId }: SnapshotRequest): URLSearchParams {

@@ -48,19 +48,29 @@ interface ReserveOptions {
   readonly about: Omit<ReservedId, 'format' | 'id'>;
   /** Whether the old participant's topology has this name already. */
   readonly isKnown: (name: string) => boolean;
+  /** Rejects if the recovery could not go on with this name, which then stays unused. */
+  readonly assertUsable: (name: string) => Promise<unknown>;
 }
 
 /** Reserves an unused id in the vault. Rejects with `ParticipantIdTaken` if the requested name was used before. */
 export async function reserveParticipantId(
   records: LedgerRecords,
-  { name, about, isKnown }: ReserveOptions,
+  { name, about, isKnown, assertUsable }: ReserveOptions,
 ): Promise<ReservedId> {
   const { namespace } = parseParticipantId(about.from);
   const tryReserve = async (wanted: string): Promise<ReservedId | undefined> => {
     if (isKnown(wanted)) return undefined;
+    const record = `${getNamespacePrefix(namespace)}${wanted}.json`;
+    try {
+      await assertUsable(wanted);
+    } catch (error) {
+      // The obstacle may come from the recovery that reserved this name.
+      if ((await records.read(record, ReservedId)) === undefined) throw error;
+      return undefined;
+    }
     const id = `PAR::${wanted}::${namespace}`;
     const reserved: ReservedId = { format: 'ledgerhold/splice-participant-id/1', id, ...about };
-    return (await records.put(`${getNamespacePrefix(namespace)}${wanted}.json`, reserved)) ? reserved : undefined;
+    return (await records.put(record, reserved)) ? reserved : undefined;
   };
   if (name !== undefined) {
     const reserved = await tryReserve(name);

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Instant, NodeName } from '../../../core/names.ts';
+import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import { Artifact } from '../../../core/sets/receipts.ts';
 import type { LedgerRecords } from '../../ledger-records.ts';
 import { NoSnapshot } from './errors.ts';
@@ -91,7 +91,7 @@ export async function listRemovableSnapshots(
     if (matchesConfirmedTime(record, confirmed)) found.push(name);
     else others.push(record.confirmed);
   }
-  const yesterday = getSnapshotName({ node, takenAt: new Date(now.getTime() - DAY).toISOString() as Instant });
+  const yesterday = getSnapshotName({ node, takenAt: toInstant(new Date(now.getTime() - DAY)) });
   found.push(...selectBaseNames(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
   if (found.length === 0) throw new NoSnapshot(node, confirmed, others);
   return found;

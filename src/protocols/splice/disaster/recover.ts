@@ -1,4 +1,4 @@
-import { formatSetId, type Instant } from '../../../core/names.ts';
+import { formatSetId, toInstant } from '../../../core/names.ts';
 import { describeAbsence, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
@@ -61,13 +61,14 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       const reserved = await reserveParticipantId(ports.records, {
         name: newId,
         isKnown: createUsedNameCheck(dump, facts.id),
+        assertUsable: source.chooseFile,
         about: {
           node: node.name,
           from: facts.id,
           ...(set && { set: from }),
           partyHint: party.hint,
           by: ports.person,
-          at: ports.now().toISOString() as Instant,
+          at: toInstant(ports.now()),
         },
       });
       const file = await source.prepareFile(parseParticipantId(reserved.id).name);
@@ -100,6 +101,8 @@ interface Source {
   /** Names the set or file in messages. */
   readonly from: string;
   readonly set?: Manifest;
+  /** Resolves to the path that `prepareFile` will give. Rejects if a new file's path is taken. */
+  chooseFile(newName: string): Promise<string>;
   /** Writes the identities to a file unless they came from one, and resolves to its path. */
   prepareFile(newName: string): Promise<string>;
 }
@@ -111,9 +114,9 @@ async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): 
   if (given !== undefined) {
     const { path, bytes } = await ports.readUserFile(given, MAX_BYTES);
     assertNoByteOrderMark(path, bytes);
-    return { dump: bytes, from: path, prepareFile: async () => path };
+    return { dump: bytes, from: path, chooseFile: async () => path, prepareFile: async () => path };
   }
-  // Fail early if the file exists, before a participant id is reserved.
+  // Fail early if the file exists, before anything is decrypted.
   if (to !== undefined) await ports.newFile(to);
   const newest = await ports.newestSet();
   const absence = newest && findIdentitiesAbsence(newest);
@@ -123,12 +126,13 @@ async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): 
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
+  const chooseFile = (newName: string) => ports.newFile(to ?? `identities-${newName}.json`);
   const prepareFile = async (newName: string): Promise<string> => {
-    const file = await ports.newFile(to ?? `identities-${newName}.json`);
+    const file = await chooseFile(newName);
     await ports.writeSecret(file, toSingleChunkStream(dump));
     return file;
   };
-  return { dump, from: formatSetId(set.node, set.seq), set, prepareFile };
+  return { dump, from: formatSetId(set.node, set.seq), set, chooseFile, prepareFile };
 }
 
 /** The new participant gets the file unchanged, so it must be plain UTF-8. */

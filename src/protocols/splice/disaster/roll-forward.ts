@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
 import type {
   LedgerCommand,
@@ -199,7 +200,7 @@ async function watchParticipantEvents(
 ): Promise<CaughtUp> {
   const before = await queryActiveSynchronizer(ports, successor);
   if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
-  ports.note(`watching the participant for ${seconds} seconds`);
+  ports.note(`watching the participant for ${formatCount(seconds, 'second')}`);
   await systemRetryTiming.pause(seconds, ports.signal);
   const after = await queryActiveSynchronizer(ports, successor);
   return 'unknown' in after
@@ -212,7 +213,7 @@ function compareEventSamples(before: ActiveSynchronizer, after: ActiveSynchroniz
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
   const last = `the newest event is of ${newest.toISOString()}`;
   return isStill
-    ? { state: 'yes', message: `yes: nothing came for ${seconds} seconds, and ${last}`, now, newest }
+    ? { state: 'yes', message: `yes: nothing came for ${formatCount(seconds, 'second')}, and ${last}`, now, newest }
     : { state: 'no', message: `no: events still come, and ${last}`, now, newest };
 }
 

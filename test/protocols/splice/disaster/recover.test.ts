@@ -191,6 +191,21 @@ describe('splice recover', () => {
     await expect(readFile(join(world.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
+  test('uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
+    const dump = identitiesDump('alice');
+    const newFile = async (name: string) => {
+      if ((await readdir(world.folder)).includes(name)) throw new Error(`${name} exists`);
+      return join(world.folder, name);
+    };
+    const run = (options = {}) => recover.run(nodeWith(), world.ports(options, { ...holding(dump), newFile }));
+    await writeFile(join(world.folder, 'identities-second.json'), '');
+    await expect(run({ newId: 'second' })).rejects.toThrow('identities-second.json exists');
+    expect([...world.vault.objects.keys()]).toEqual([]);
+    await run();
+    expect((await run()).nouns['file']).toBe(join(world.folder, 'identities-alice-20261223-2.json'));
+    expect(await failureOf(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
+  });
+
   test('keeps the party hint when a recovered validator is lost again', async () => {
     const dump = identitiesDump('alice');
     const first = await recover.run(nodeWith(), world.ports({ partyHint: 'acme-1' }, holding(dump)));

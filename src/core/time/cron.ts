@@ -1,6 +1,6 @@
+import { defineError } from '../errors.ts';
+import { DAY_SECONDS, listDailyDueTimes } from '../schedule.ts';
 import { createCalendar } from './calendar.ts';
-import { defineError } from './errors.ts';
-import { DAY_SECONDS, listDailyDueTimes } from './schedule.ts';
 
 /** The period cannot be written as one cron expression. */
 export const NotACron = defineError('NotACron', 'usage');

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import secp256k1 from 'secp256k1';
-import { runInWorkerThreads } from '../src/io/worker-pool.ts';
-import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
-import { parseConsensus } from '../src/protocols/ethereum/seals/consensus.ts';
-import type { RecoverKey } from '../src/protocols/ethereum/seals/recover-key.ts';
-import { loadWasmKeyRecovery } from '../src/protocols/ethereum/seals/wasm-recovery.ts';
-import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
-import { members, sealedChain } from '../test/support/chain/sealed-chain.ts';
-import type { BenchResult } from './result.ts';
+import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
+import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
+import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
+import type { RecoverKey } from '../../src/protocols/ethereum/seals/recover-key.ts';
+import { loadWasmKeyRecovery } from '../../src/protocols/ethereum/seals/wasm-recovery.ts';
+import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
+import { members, sealedChain } from '../../test/support/chain/sealed-chain.ts';
+import type { BenchResult } from '../result.ts';
 
 const VALIDATORS = 4;
 const BLOCKS = 500;
@@ -30,7 +30,10 @@ export async function run(): Promise<BenchResult> {
     const blocks = await sealedChain(Array.from({ length: BLOCKS }, () => ({ protocol: 'qbft', validators })));
     const files = Array.from({ length: availableParallelism() }, (_, n) => join(folder, `${n}.rlp`));
     for (const file of files) writeFileSync(file, Buffer.concat(Array.from({ length: TIMES }, () => blocks).flat()));
-    const [one, all, peer, wasm]: [number[], number[], number[], number[]] = [[], [], [], []];
+    const one: number[] = [];
+    const all: number[] = [];
+    const peer: number[] = [];
+    const wasm: number[] = [];
     const recoverByWasm = await loadWasmKeyRecovery();
     for (let round = 0; round < ROUNDS; round++) {
       peer.push(measurePeerRate());
@@ -62,7 +65,7 @@ async function measureSealRate(files: readonly string[]): Promise<number> {
   const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto', consensus })),
     {
-      module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
+      module: pathToFileURL(join(import.meta.dirname, '../../src/protocols/ethereum/verify-file-worker.ts')),
       threads: files.length,
       signal: new AbortController().signal,
       onStart: () => {},

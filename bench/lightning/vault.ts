@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
-import { createS3Client } from '../src/aws/s3/client.ts';
-import { createS3Vault } from '../src/aws/s3/vault.ts';
-import { MachinesHere } from '../test/features/lightning/vault/machine-here.ts';
-import { findVersitygw, startVersitygw } from '../test/support/emulators/versitygw.ts';
-import type { BenchResult } from './result.ts';
-import { buildKilobyteWrite, computePercentile } from './support/lightning.ts';
+import { createS3Client } from '../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { MachinesHere } from '../../test/features/lightning/vault/machine-here.ts';
+import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
+import type { BenchResult } from '../result.ts';
+import { buildKilobyteWrite, computePercentile } from '../support/lightning.ts';
 
 const ROUNDS = 10;
 const WRITES = 30;

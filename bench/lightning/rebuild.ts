@@ -2,14 +2,14 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getLogPath, listLogFiles } from '../src/features/lightning/log/files.ts';
-import { FAST_PRAGMAS, rebuildDatabase } from '../src/features/lightning/log/rebuild.ts';
-import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
-import type { Write } from '../src/features/lightning/ports.ts';
-import { arePragmas, packStatements } from '../src/features/lightning/statements.ts';
-import { RECORDINGS, recordedWrites } from '../test/features/lightning/log/recordings.ts';
-import type { BenchResult } from './result.ts';
-import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
+import { getLogPath, listLogFiles } from '../../src/features/lightning/log/files.ts';
+import { FAST_PRAGMAS, rebuildDatabase } from '../../src/features/lightning/log/rebuild.ts';
+import { encodeRecord, RECORD } from '../../src/features/lightning/log/record.ts';
+import type { Write } from '../../src/features/lightning/ports.ts';
+import { arePragmas, packStatements } from '../../src/features/lightning/statements.ts';
+import { RECORDINGS, recordedWrites } from '../../test/features/lightning/log/recordings.ts';
+import type { BenchResult } from '../result.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = 7;

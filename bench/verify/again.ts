@@ -1,21 +1,21 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../src/core/members/delivery.ts';
-import { type Member, MemberId } from '../src/core/members/members.ts';
-import type { ManifestUnit } from '../src/core/members/verify-receipts.ts';
-import { Instant, NetworkName, Seq } from '../src/core/names.ts';
-import { sha256 } from '../src/io/digest.ts';
-import { createFolderVault } from '../src/local/folder-vault.ts';
-import { getProtocol } from '../src/protocols/registry.ts';
-import { appendReceipt, type DeliveredState } from '../src/vault/members/deliveries.ts';
-import { updateMember } from '../src/vault/members/members.ts';
-import { verifySinceCheckpoint } from '../src/vault/verify/checkpoint.ts';
-import { verifyVault } from '../src/vault/verify/verify.ts';
-import { MemoryVault } from '../test/fakes/memory-vault.ts';
-import { keptHere } from '../test/support/checkpoints.ts';
-import { newToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
-import type { BenchResult } from './result.ts';
+import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../../src/core/members/delivery.ts';
+import { type Member, MemberId } from '../../src/core/members/members.ts';
+import type { ManifestUnit } from '../../src/core/members/verify-receipts.ts';
+import { NetworkName, Seq, toInstant } from '../../src/core/names.ts';
+import { sha256 } from '../../src/io/digest.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
+import { appendReceipt, type DeliveredState } from '../../src/vault/members/deliveries.ts';
+import { updateMember } from '../../src/vault/members/members.ts';
+import { verifySinceCheckpoint } from '../../src/vault/verify/checkpoint.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../../test/fakes/memory-vault.ts';
+import { keptHere } from '../../test/support/checkpoints.ts';
+import { newToySigner, ToyHistory } from '../../test/support/members/toy-deliveries.ts';
+import type { BenchResult } from '../result.ts';
 
 const RUNS = 3000;
 const MEMBERS = 50;
@@ -25,7 +25,7 @@ const LIMIT_SECONDS = 2;
 
 const NETWORK = NetworkName.parse('acme');
 const NOW = new Date('2026-11-01T00:00:00Z');
-const AT = Instant.parse(NOW.toISOString());
+const AT = toInstant(NOW);
 
 /** Times `verify` of a long history with many members in a folder vault, with and without a checkpoint. */
 export async function run(): Promise<BenchResult> {

@@ -4,9 +4,9 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
-import { packStatements } from '../src/features/lightning/statements.ts';
-import type { BenchResult } from './result.ts';
-import { buildKilobyteWrite, computePercentile, startChild, startReplica } from './support/lightning.ts';
+import { packStatements } from '../../src/features/lightning/statements.ts';
+import type { BenchResult } from '../result.ts';
+import { buildKilobyteWrite, computePercentile, startChild, startReplica } from '../support/lightning.ts';
 
 const ROUNDS = 20;
 const WRITES = 250;

@@ -3,13 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Fence } from '../src/core/names.ts';
-import { noEncryption } from '../src/io/no-encryption.ts';
-import { createFolderVault } from '../src/local/folder-vault.ts';
-import { storeArtifact } from '../src/vault/artifact.ts';
-import { verifyVault } from '../src/vault/verify/verify.ts';
-import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
-import type { BenchResult } from './result.ts';
+import { Fence } from '../../src/core/names.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { storeArtifact } from '../../src/vault/artifact.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { newKeys, toyProtocol, toyRun, toySteps } from '../../test/support/sets/toy-sets.ts';
+import type { BenchResult } from '../result.ts';
 
 const MEGABYTES = 512;
 const ROUNDS = 3;
@@ -21,7 +21,8 @@ export async function run(): Promise<BenchResult> {
     const vault = createFolderVault(folder);
     const keys = newKeys();
     const { key } = await sealLargeSet(vault, keys);
-    const [ours, peer]: [number[], number[]] = [[], []];
+    const ours: number[] = [];
+    const peer: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {
       peer.push(await measureMegabyteRate(async () => void execFileSync('sha256sum', [join(folder, key)])));
       ours.push(await measureMegabyteRate(() => assertVaultValid(vault, keys.publicKey)));

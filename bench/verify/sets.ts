@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { createFolderVault } from '../src/local/folder-vault.ts';
-import { verifyVault } from '../src/vault/verify/verify.ts';
-import { MemoryVault } from '../test/fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
-import type { BenchResult } from './result.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../../test/fakes/memory-vault.ts';
+import { backupToy, newKeys, toyProtocol } from '../../test/support/sets/toy-sets.ts';
+import type { BenchResult } from '../result.ts';
 
 const SETS = 500;
 const LIMIT_SECONDS = 3;

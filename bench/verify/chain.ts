@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
-import { runInWorkerThreads } from '../src/io/worker-pool.ts';
-import { findItemEnd, getPayloadStart } from '../src/protocols/ethereum/blocks/rlp.ts';
-import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
-import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
-import { toyChain, toyTransactions } from '../test/support/chain/writer.ts';
-import type { BenchResult } from './result.ts';
+import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
+import { findItemEnd, getPayloadStart } from '../../src/protocols/ethereum/blocks/rlp.ts';
+import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
+import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
+import { toyChain, toyTransactions } from '../../test/support/chain/writer.ts';
+import type { BenchResult } from '../result.ts';
 
 /** Mainnet's first thousand blocks, as Besu's tests have them. */
 const SMALL = 'besu-mainnet/blocks-0-999.rlp';
@@ -29,7 +29,10 @@ export async function run(): Promise<BenchResult> {
     const thousand = readFileSync(join(fixtures, SMALL));
     const small = await writeRepeatedFiles(folder, 'small', thousand, SMALL_TIMES);
     const large = await writeRepeatedFiles(folder, 'large', await buildLargeBlocks(), LARGE.times);
-    const [one, two, peer, heavy]: [number[], number[], number[], number[]] = [[], [], [], []];
+    const one: number[] = [];
+    const two: number[] = [];
+    const peer: number[] = [];
+    const heavy: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {
       peer.push(measurePeerRate(thousand));
       one.push((await measureVerifyRates([small[0], small[0]], 1)).blocks);
@@ -75,7 +78,7 @@ async function measureVerifyRates(files: TwoFiles, threads: number): Promise<{ b
   const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto' })),
     {
-      module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
+      module: pathToFileURL(join(import.meta.dirname, '../../src/protocols/ethereum/verify-file-worker.ts')),
       threads,
       signal: new AbortController().signal,
       onStart: () => {},

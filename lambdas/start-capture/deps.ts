@@ -1,0 +1,17 @@
+import type { ECSClient } from '@aws-sdk/client-ecs';
+import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
+import { type LambdaStorage } from '../../src/aws/sets/lambda-captures.ts';
+import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
+import { type Http, type HttpSettings } from '../../src/io/http.ts';
+import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
+
+/** The AWS clients and deployment settings that captures need. */
+export interface CaptureDeps extends LambdaStorage, RdsDeps {
+  readonly secrets: SecretsManagerClient;
+  /** Default: `createGuardedHttp`. */
+  readonly http?: (outbound: OutboundAllowlist, settings?: HttpSettings) => Http;
+  readonly ecs: ECSClient;
+  /** Where the node's dump tasks run. Undefined if it has none. */
+  readonly place: DumpTaskPlacement | undefined;
+}

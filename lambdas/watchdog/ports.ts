@@ -1,0 +1,25 @@
+import type { Clock } from '../../src/core/ports.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { type KeyPorts } from './watch-keys.ts';
+import { type ReplicationPorts } from './watch-replication.ts';
+
+export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
+  readonly vault: Vault;
+  readonly clock: Clock;
+  /** The key that signs manifests, from KMS and never from the vault. */
+  readonly publicKeyPem: () => Promise<string>;
+  /** ARNs of other keys that every backup needs. */
+  readonly keys: readonly string[];
+  readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
+  /** Lists the network's completed snapshots and the KMS keys they need. */
+  readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
+  /** Percentage of the RDS snapshot quota in use. */
+  readonly snapshotQuotaUsed: () => Promise<number>;
+  /** Each node's newest manifest number as of the previous call. Cached to speed up the search. */
+  readonly heads: Map<string, number>;
+}
+
+export interface SnapshotInventory {
+  readonly available: ReadonlySet<string>;
+  readonly keys: ReadonlySet<string>;
+}

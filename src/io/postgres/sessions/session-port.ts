@@ -1,0 +1,11 @@
+/** Values in PostgreSQL's text format; null is NULL. */
+export type SqlRow = readonly (string | null)[];
+
+/** One open connection. After an error it cannot be used again. Methods reject with a subclass of `CaptureFailed`. */
+export interface Session {
+  run(command: string): Promise<void>;
+  /** `query` is a SELECT without a semicolon. Its rows must fit into memory. */
+  queryRows(query: string): Promise<SqlRow[]>;
+  /** Never rejects. The server rolls back an open transaction. May be called again. */
+  close(): Promise<void>;
+}

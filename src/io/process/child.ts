@@ -1,0 +1,40 @@
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import type { FileHandle } from 'node:fs/promises';
+
+/** Starts a program in a separate session and process group, so that Ctrl-C in a terminal does not reach it. */
+export function spawnDetached([program = '', ...args]: readonly string[], options: SpawnOptions): ChildProcess {
+  const child = spawn(program, args, { ...options, detached: true });
+  // Ignore write errors: a program that exits early closes its input, and its status gives the reason.
+  child.stdin?.on('error', () => undefined);
+  return child;
+}
+
+/** Signals the process group of a detached child, if any of its processes remain. */
+export function killGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, signal);
+  } catch {
+    // All processes of the group have already exited.
+  }
+}
+
+/** Resolves when `ended` does, or after the timeout. */
+export async function waitAtMost(ended: Promise<unknown>, timeoutMs: number): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  const timer = setTimeout(timeout.resolve, timeoutMs);
+  await Promise.race([ended, timeout.promise]);
+  clearTimeout(timer);
+}
+
+/** Returns a function that runs `stop` at its first call, and gives the same promise at each later one. */
+export function makeIdempotent(stop: () => Promise<void>): () => Promise<void> {
+  let stopping: Promise<void> | undefined;
+  return () => (stopping ??= stop());
+}
+
+/** Reads the end of a file that a program wrote its output to. The last lines say what failed. */
+export async function readOutputTail(file: FileHandle, maxBytes: number): Promise<string> {
+  const { size } = await file.stat();
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(maxBytes), 0, maxBytes, Math.max(0, size - maxBytes));
+  return buffer.toString('utf8', 0, bytesRead).trim();
+}

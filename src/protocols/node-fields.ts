@@ -1,0 +1,74 @@
+import * as z from 'zod';
+import { NodeName } from '../core/names.ts';
+import { SPREAD_SECONDS } from '../core/sets/run.ts';
+import { BytesPerSecond, PostgresUrl, Seconds } from './values.ts';
+import { Volume } from './volumes.ts';
+
+export const Postgres = z.strictObject({
+  url: PostgresUrl.describe(
+    'postgres://user@host:port/database. If it has a password, the place of a secret with the address',
+  ),
+  database: z
+    .strictObject({ command: z.string().min(1).describe('Prints its name, such as docker exec NODE printenv NAME') })
+    .optional()
+    .describe('The database that the deployment really uses. Replaces the one in url'),
+  superuser: PostgresUrl.optional().describe(
+    'An address of the same server with a superuser’s name and password. Only restores use it',
+  ),
+  sslRootCert: z
+    .string()
+    .optional()
+    .describe('Root certificate. With it, the server’s certificate and name are verified'),
+  via: z.string().min(1).optional().describe('Command that runs the tools, such as docker exec -i NAME'),
+  tools: z
+    .string()
+    .optional()
+    .describe('Folder of pg_dump and psql. Default: installed ones with the server’s version or a newer one'),
+  pgbackrest: z
+    .strictObject({
+      stanza: z
+        .string()
+        .regex(/^[\w.][\w.-]*$/)
+        .describe('The server’s name in pgbackrest.conf'),
+      data: z
+        .string()
+        .startsWith('/')
+        .describe('Data folder of the server, such as /var/lib/postgresql/15/main. Restores make a new one beside it'),
+    })
+    .optional()
+    .describe('Where pgBackRest archives the server’s log. `restore plan --at` restores by it'),
+  volume: Volume.optional().describe(
+    'The volume of its server, in Kubernetes or on EC2: each run takes a snapshot of it, and no dump. Needs `quiesce`',
+  ),
+});
+export type PostgresConfig = z.infer<typeof Postgres>;
+
+const defineAwsIdSchema = (prefix: string) =>
+  z
+    .string()
+    .regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), { error: `write an id such as ${prefix}-0a1b2c3d4e5f67890` });
+
+const VpcPlacement = z.strictObject({
+  id: defineAwsIdSchema('vpc').describe('The private network'),
+  subnets: z.array(defineAwsIdSchema('subnet')).min(1).max(16).describe('Ids of its subnets for captures'),
+  securityGroups: z.array(defineAwsIdSchema('sg')).min(1).max(5).describe('Ids of security groups for captures'),
+});
+/** The VPC, subnets and security groups from which a node can be reached. */
+export type VpcPlacement = z.infer<typeof VpcPlacement>;
+
+/** Fields that every node has in the config. */
+export const common = {
+  name: NodeName,
+  enabled: z.boolean().default(true),
+  every: Seconds.optional().describe('Time between two runs, such as 4 hours. Default: from the ledger'),
+  maxSpread: Seconds.refine((seconds) => seconds >= SPREAD_SECONDS.least && seconds <= SPREAD_SECONDS.most, {
+    error: 'write a time from 1 minute to 2 days',
+  })
+    .default(6 * 3600)
+    .describe('Longest time between the starts of the first and the last capture of a run'),
+  maxSetAge: Seconds.optional().describe(
+    'How old a set may be when it is restored, such as 30 days. Default: from the ledger’s documentation',
+  ),
+  vpc: VpcPlacement.optional().describe('On AWS: the private network from which this node is captured'),
+  rateLimit: BytesPerSecond.optional().describe('Highest speed for reading a dump, such as 50 MB/s'),
+};

@@ -1,0 +1,12 @@
+import { expect, test } from '@jest/globals';
+import { DestinationRequest } from '../../../src/core/members/api.ts';
+
+test.each([
+  ['eu-central-1', true],
+  ['us-gov-west-1', true],
+  ['eusc-de-east-1', true],
+  ['frankfurt', false],
+  ['eu-central-1.example.com', false],
+])('a bucket in %s can be registered: %s', (region, isAccepted) => {
+  expect(DestinationRequest.safeParse({ bucket: 'bank-a', region }).success).toBe(isAccepted);
+});

@@ -1,0 +1,26 @@
+import { expect, jest, test } from '@jest/globals';
+import type { Connection } from '../../../../src/io/postgres/connection.ts';
+import * as sessions from '../../../../src/io/postgres/sessions/session.ts';
+import type { Session } from '../../../../src/io/postgres/sessions/session-port.ts';
+
+const open = new Set<string>();
+
+jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () => ({
+  ...sessions,
+  openSession: async ({ database }: Connection): Promise<Session> => {
+    open.add(database);
+    return {
+      queryRows: async () => [['orders']],
+      run: () => Promise.reject(new Error('must be owner of subscription orders')),
+      close: async () => void open.delete(database),
+    };
+  },
+}));
+const { withDatabaseServer } = await import('../../../../src/io/postgres/servers/database-server.ts');
+
+test('a drop that cannot remove a subscription leaves no session open', async () => {
+  const source = { url: 'postgres://app@localhost/app' };
+  const dropping = withDatabaseServer(source, { environment: {} }, (server) => server.drop('copy'));
+  await expect(dropping).rejects.toThrow('must be owner');
+  expect([...open]).toEqual([]);
+});

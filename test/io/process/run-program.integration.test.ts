@@ -1,0 +1,21 @@
+import { expect, test } from '@jest/globals';
+import { runProgram } from '../../../src/io/postgres/program.ts';
+
+const environment = { PATH: '/usr/bin:/bin' };
+
+test('a program gets its input, and its output and status are collected', async () => {
+  const argv = ['sh', '-c', 'cat; echo complaint >&2; exit 3'];
+  const end = await runProgram({ argv, environment }, { input: 'hello' });
+  expect(end).toEqual({ status: 3, signal: null, stdout: Buffer.from('hello'), stderr: 'complaint' });
+});
+
+test('a missing program has status 127', async () => {
+  expect(await runProgram({ argv: ['ledgerhold-no-such-program'], environment })).toMatchObject({ status: 127 });
+});
+
+test('an abort stops the program, and rejects with its reason', async () => {
+  const abort = new AbortController();
+  const running = runProgram({ argv: ['sleep', '60'], environment }, { signal: abort.signal });
+  abort.abort(new Error('interrupted'));
+  await expect(running).rejects.toThrow('interrupted');
+});
