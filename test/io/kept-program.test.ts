@@ -15,7 +15,7 @@ test('a program’s status and its complaints are passed on', async () => {
   const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], {
     PATH: '/usr/bin:/bin',
   });
-  expect(await ended).toEqual({ status: 7, signal: null, said: 'complaint' });
+  expect(await ended).toEqual({ status: 7, signal: null, stderr: 'complaint' });
 });
 
 test('a program is asked to end, and has the time to put its data in order', async () => {
@@ -24,7 +24,7 @@ test('a program is asked to end, and has the time to put its data in order', asy
   const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
   await soon(sleeps(seconds), 'the program');
   await Promise.all([program.stop(), program.stop()]);
-  expect(await program.ended).toMatchObject({ status: 3, said: 'in order' });
+  expect(await program.ended).toMatchObject({ status: 3, stderr: 'in order' });
 });
 
 test('a program ends with us, even if we are killed', async () => {

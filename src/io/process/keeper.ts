@@ -15,8 +15,8 @@ export interface KeeperOptions {
 const KEEPER_SCRIPT = `
 exec 3<&0
 signal=$1 target=$2 folder=$3; shift 3
-trap : "$signal"
 "$@" </dev/null 3<&- & program=$!
+trap : "$signal"
 if [ "$target" = group ]; then target=0; else target=$program; fi
 { cat <&3; kill -s "$signal" "$target"; } >/dev/null 2>&1 & watcher=$!
 exec 3<&-

@@ -27,7 +27,7 @@ const IDLE: ReadBackEnd = { outcome: 'idle', objects: 0, bytes: 0 };
 
 /**
  * Reads the files that are due at a member, if the member allows it, and compares their SHA-256 with the receipts. A
- * difference suspends the member. Writes nothing at the member. Rejects with errors on our side, like `deliver`.
+ * difference suspends the member. Writes nothing at the member. Rejects with errors on our side.
  */
 export async function readBackMember(ports: ReadBackPorts, member: Member, bounds: ReadBounds): Promise<ReadBackEnd> {
   const destination = ports.destinationOf(member);

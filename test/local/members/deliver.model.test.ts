@@ -24,7 +24,8 @@ import { seedsOf } from '../../support/seeds.ts';
 
 const seeds = seedsOf(50);
 
-const [JOINER, ...MEMBERS] = ['bank-e', 'bank-a', 'bank-b', 'bank-c', 'bank-d'] as const;
+const JOINER = 'bank-e';
+const MEMBERS = ['bank-a', 'bank-b', 'bank-c', 'bank-d'] as const;
 /** These fail in some way; the others must be whole after each delivery that is let end. */
 const DOWN = ['bank-c', 'bank-d'] as const;
 const SHARED = /^(chain\/|keys\/|format\.json)/;

@@ -253,7 +253,7 @@ describe('putting keys back', () => {
     const other = keyOf(randomBytes(32), network.chain.parameters);
     await using node = await startNode({ chain: network.chain, password });
     node.put({ address: other.address, key: other, label: 'mine' });
-    expect(await putBack(node, bytes)).toMatchObject({ others: '1 other addresses of this node stay as they are' });
+    expect(await putBack(node, bytes)).toMatchObject({ others: '1 other address of this node stays as it is' });
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
   });
 

@@ -33,7 +33,13 @@ export async function restoreKeys(
   return {
     keys: `${keys} imported, ${set.keys.length - keys} already there`,
     watchOnly: `${others} imported, ${set.watchOnly.length + set.scripts.length - others} already there`,
-    ...(size > known && { others: `${size - known} other addresses of this node stay as they are` }),
+    ...(size > known && {
+      others: formatCount(
+        size - known,
+        'other address of this node stays as it is',
+        'other addresses of this node stay as they are',
+      ),
+    }),
     subscriptions: `${added.length} added`,
     ...(unknown.length > 0 && { missing: describeUnknownSubscriptions(unknown) }),
     ...(unavailable.length > 0 && {
