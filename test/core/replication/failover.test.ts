@@ -50,7 +50,9 @@ describe('a failover', () => {
 
   test('is open if a position cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
-    expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([{ text: /no table/ }]);
+    expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([
+      { text: expect.stringMatching(/no table/) },
+    ]);
   });
 
   test('promotes sources first', () => {

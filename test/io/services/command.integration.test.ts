@@ -14,11 +14,16 @@ describe('a command of the config', () => {
     ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
   ])('%s fails with its last words', async (command, why) => {
-    await expect(runCommand(command, 10, place)).rejects.toMatchObject({ name: 'CommandFailed', message: why });
+    await expect(runCommand(command, 10, place)).rejects.toMatchObject({
+      name: 'CommandFailed',
+      message: expect.stringMatching(why),
+    });
   });
 
   test('is killed when its time is over', async () => {
-    await expect(runCommand('sleep 60', 0.1, place)).rejects.toMatchObject({ message: /has not ended after 0.1 s/ });
+    await expect(runCommand('sleep 60', 0.1, place)).rejects.toMatchObject({
+      message: expect.stringMatching(/has not ended after 0.1 s/),
+    });
   });
 
   test('may leave a service behind that keeps its output open', async () => {

@@ -26,7 +26,10 @@ describeWithMount('a full disk', () => {
             version += 1;
           }
         };
-        await expect(fill()).rejects.toMatchObject({ name: 'TargetAway', message: /no space left/ });
+        await expect(fill()).rejects.toMatchObject({
+          name: 'TargetAway',
+          message: expect.stringMatching(/no space left/),
+        });
         expect(log.newest).toBe(version);
         rmSync(filler);
         await add(log, large(version + 1));

@@ -43,7 +43,10 @@ test('a write whose sync has failed is not acknowledged, and is written again wh
   await here.with(async (log) => {
     for (const write of toyWrites(2)) await add(log, write);
     failing = 1;
-    await expect(add(log, addsChannel(3))).rejects.toMatchObject({ name: 'TargetAway', message: /the disk is gone/ });
+    await expect(add(log, addsChannel(3))).rejects.toMatchObject({
+      name: 'TargetAway',
+      message: expect.stringMatching(/the disk is gone/),
+    });
     expect(log.newest).toBe(2);
     syncs.length = 0;
     await add(log, addsChannel(3));

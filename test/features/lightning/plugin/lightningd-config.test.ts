@@ -64,7 +64,10 @@ describe('the config of lightningd', () => {
   });
 
   test('is refused if a named file is missing, or files include each other', async () => {
-    await expect(read('--conf=none')).rejects.toMatchObject({ name: 'LightningdConfigUnreadable', message: /ENOENT/ });
+    await expect(read('--conf=none')).rejects.toMatchObject({
+      name: 'LightningdConfigUnreadable',
+      message: expect.stringMatching(/ENOENT/),
+    });
     write('.lightning/config', 'include config\n');
     await expect(read()).rejects.toThrow('include each other');
   });

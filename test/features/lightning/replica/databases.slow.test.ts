@@ -67,7 +67,10 @@ describe('the databases of a replica', () => {
     await alice.download(join(folder, 'after.sqlite3'));
     expect(statesIn(join(folder, 'after.sqlite3'))).toHaveLength(3);
     await alice.append(addsChannel(11));
-    await expect(alice.upload(file)).rejects.toMatchObject({ name: 'WriteRefused', message: /has version 9, but/ });
+    await expect(alice.upload(file)).rejects.toMatchObject({
+      name: 'WriteRefused',
+      message: expect.stringMatching(/has version 9, but/),
+    });
     writeFileSync(file, 'no database');
     await expect(alice.upload(file)).rejects.toThrow(/cannot be rebuilt/);
     expect(await alice.newest()).toBe(11);

@@ -66,11 +66,17 @@ describe('a replica', () => {
     await old.append(write(1));
     const restore = await replica.connect({ lease: 0 });
     expect(await restore.takeOver()).toBe(2);
-    await expect(old.append(write(2))).rejects.toMatchObject({ name: 'WriteRefused', message: /restored on another/ });
+    await expect(old.append(write(2))).rejects.toMatchObject({
+      name: 'WriteRefused',
+      message: expect.stringMatching(/restored on another/),
+    });
     await old.close();
     await replica.stop();
     await replica.start();
-    await expect(replica.connect()).rejects.toMatchObject({ name: 'WriteRefused', message: /restored on another/ });
+    await expect(replica.connect()).rejects.toMatchObject({
+      name: 'WriteRefused',
+      message: expect.stringMatching(/restored on another/),
+    });
     await (await replica.connect({ lease: 2 })).append(write(2));
   });
 
