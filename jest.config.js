@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 // Workers and the programs that tests start inherit these.
@@ -17,6 +18,7 @@ const shared = {
       { jsc: { target: 'es2023', parser: { syntax: 'typescript' } }, module: { type: 'es6' } },
     ],
   },
+  setupFilesAfterEnv: ['<rootDir>/test/runner/setup.js'],
   clearMocks: true,
 };
 
@@ -38,10 +40,13 @@ export default {
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
   ],
+  testSequencer: '<rootDir>/test/runner/sequencer.js',
   globalSetup: '<rootDir>/test/runner/global-setup.js',
   globalTeardown: '<rootDir>/test/runner/global-teardown.js',
-  // Jest leaves a core to a watcher's terminal: on a machine of two that is half of it. Many tests wait for others anyway.
-  maxWorkers: '100%',
+  // One more than there are cores, because many tests wait for a disk or another process.
+  maxWorkers: availableParallelism() + 1,
+  // Jest never frees the ES modules of a finished file, and a large worker is slow to collect garbage and to fork.
+  workerIdleMemoryLimit: '500MB',
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.
   testTimeout: 600_000,
   coverageProvider: 'v8',

@@ -1,10 +1,9 @@
 #!/bin/sh
 # Installs MiniStack and Moto, the emulators of AWS of the longer suites, and the command line of AWS, which runbooks are
-# followed with, each into an environment of its own in the machine's cache, unless it is there. Needs Python 3; without
-# it the suites are skipped by name.
+# followed with, each into an environment of its own in the machine's cache, unless it is there. Needs Python 3.
 set -eu
 cache="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}"
-command -v python3 >/dev/null || { echo "MiniStack and Moto are not installed: there is no Python here" >&2; exit 0; }
+command -v python3 >/dev/null || { echo "MiniStack and Moto are not installed: Python 3 is missing" >&2; exit 1; }
 
 # install NAME REQUIREMENT…: whole or not at all, so that an installation that was cut off is never taken for one.
 install() {

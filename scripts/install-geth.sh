@@ -1,10 +1,10 @@
 #!/bin/sh
 # Builds two geths, the real clients of the longer suites, into the machine's cache, unless they are there: one of
-# today, whose `--dev` makes chains with proof of stake's fields, and the last that still seals Clique. Needs Go;
-# without it the suites are skipped by name.
+# today, whose `--dev` makes chains with proof of stake's fields, and the last that still seals Clique. Needs Go.
 set -eu
 bin="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}/bin"
-command -v go >/dev/null || { echo "geth is not built: there is no Go here" >&2; exit 0; }
+go_folder=$(sh "$(dirname "$0")/install-go.sh")
+PATH="$go_folder:$PATH"
 mkdir -p "$bin"
 
 # install VERSION: builds beside its place and moves the whole file there, so that nobody runs half of one.

@@ -1,0 +1,23 @@
+import Sequencer from '@jest/test-sequencer';
+
+/** The files that take a minute or more, in groups, longest first. The end of `.ci/run` lists the current ones. */
+const LONGEST = [
+  /\/aws\/members\/deliver.*\.model\./,
+  /\/test\/emulators\/|\/own-cdk-app\./,
+  /\/(disasters|bad-database|one-slot|restore|state|killed|apply|demo)\.slow\./,
+  /\/test\/acceptance\/|\.model\./,
+  /\/(volumes|quiesce|members|every-version|dump-file|memory|points|disaster|backup|serve|recordings)\.slow\./,
+  /\/test\/(cli|stories)\/.*\.slow\./,
+];
+
+function getRank({ path }) {
+  const index = LONGEST.findIndex((pattern) => pattern.test(path));
+  return index === -1 ? LONGEST.length : index;
+}
+
+/** Starts long files first, so that none runs alone at the end. In a fresh checkout Jest only knows file sizes. */
+export default class LongestFirstSequencer extends Sequencer {
+  async sort(tests) {
+    return (await super.sort(tests)).toSorted((a, b) => getRank(a) - getRank(b));
+  }
+}
