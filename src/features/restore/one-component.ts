@@ -1,105 +1,78 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { onlyText } from '../../cli/render/restore/apply.ts';
 import { formatSuggestion } from '../../core/nearest.ts';
 import { describeAbsence, findIdentitiesAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';
-import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { openArtifact } from '../../vault/artifact.ts';
 import { findSet, listVaultNodes } from '../../vault/manifests.ts';
 import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
+import type { BaseContext, VaultContext } from '../shared/context.ts';
+import { openDecryption } from '../shared/decryption.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
-import { resolveUserPath } from '../shared/paths.ts';
-import { decryptionMeant, publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { vaultMeant } from '../shared/vaults.ts';
 import { findingTexts, refuseUnsound } from './apply/soundness.ts';
-import { newestUsable, refuseMixed, withOwnNode } from './plan/choose-set.ts';
-import { type FencedFlags, statementOf } from './plan/statement.ts';
-import { fenceUnpacking } from './plan/unpack-fence.ts';
+import { newestUsable, withOwnNode } from './plan/choose-set.ts';
 
-export interface OnlyFlags extends TrustFlags, FencedFlags {
-  /** No node will ever start with it. */
-  readonly lookOnly?: boolean;
-  readonly only?: string;
-  readonly to?: string;
+/** The set to read a component from, and the key that decrypts it. */
+export interface ComponentSource {
+  /** `node/number`, a number, a slot, or `latest`; default: the newest usable set. */
   readonly set?: string;
   readonly node?: string;
+  /** An age identity file, or `kms`. */
   readonly identity?: string;
 }
 
-/** Writes a captured component to a file: a dump for `pg_restore`, or the identities. Restores nothing. */
-export async function restoreOnly(shell: CliContext, given: OnlyFlags): Promise<CommandResult> {
-  const { only, to, node, set: wanted } = given;
-  refuseMixed(node, wanted);
-  if (only === undefined || to === undefined) {
-    throw new UsageError('restore needs --only and --to, or plan, or apply', 'See `ledgerhold restore --help`.');
-  }
-  const { set, artifact, bytes, options, flags } = await openComponent(shell, given, only);
-  const { set: id } = set.report;
-  const file = resolveUserPath(shell.cwd, to);
-  const isUnpacked = artifact.content.endsWith(TAR_CONTENT) && !file.endsWith('.tar');
-  if (isUnpacked && flags.lookOnly !== true) {
-    await refuseFull(file);
-    await fenceUnpacking(shell, { set, component: only, to: file, statement: statementOf(flags), options });
-  }
-  if (isUnpacked) await unpackSecretly(file, bytes, shell);
-  else await writeSecretly(file, bytes, shell.signal);
-  const { size } = artifact.plain;
-  const nouns = { set: id, component: only, file, bytes: size, content: artifact.content, unpacked: isUnpacked };
-  const text = onlyText(id, only, file, artifact, isUnpacked);
-  const { protocol, facts } = set.manifest.value;
-  const steps = flags.lookOnly === true ? undefined : getSetLedger(protocol).listFileSteps?.(only, facts);
-  if (steps === undefined) return { exit: 0, code: 'WRITTEN', data: nouns, text };
-  return { exit: 0, code: 'WRITTEN', data: { ...nouns, steps }, text: [...text.slice(0, 1), ...steps] };
-}
-
-/** The component of the named set, else of the newest usable one that has it. Warns of doubts. */
-export async function openComponent(shell: CliContext, given: OnlyFlags, only: string) {
-  const vault = await vaultMeant(shell, given);
-  const flags = { ...(await withOwnNode(shell, given, await listVaultNodes(vault))), only };
-  const publicKeys = await publicKeysMeant(shell, flags);
-  const options = { vault, publicKeys, protocolNamed: getProtocol, signal: shell.signal };
-  const set = await withComponent(shell, flags, await setMeant(shell, flags, options), options);
-  const artifact = soundArtifact(set, only);
+/** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
+export async function openComponent(ctx: VaultContext, source: ComponentSource, component: string) {
+  const vault = await ctx.openVault();
+  const selection = await withOwnNode(ctx, { ...source, ...ctx.access }, await listVaultNodes(vault));
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  const selected = await selectSet(ctx, selection, options);
+  const set = await resolveAbsence(ctx, selected, { component, isNamed: source.set !== undefined }, options);
+  const artifact = soundArtifact(set, component);
   const { set: id, status } = set.report;
-  if (status !== 'proven') shell.warn(`${id} is not proven here: ${findingTexts(set, 'unknown').join('; ')}`);
-  const bytes = openArtifact(vault, artifact, await decryptionMeant(shell, flags.identity));
-  return { set, artifact, bytes, options, flags };
+  if (status !== 'proven') {
+    ctx.report({ type: 'warning', message: `${id} is not verified here: ${findingTexts(set, 'unknown').join('; ')}` });
+  }
+  const bytes = openArtifact(vault, artifact, await openDecryption(ctx, source.identity));
+  return { set, artifact, bytes };
 }
-
-/** How the content of an artifact ends that is a tar archive. */
-const TAR_CONTENT = '-tar';
 
 /** The named set, else the newest usable one. Warns of skipped sets. */
-async function setMeant(shell: CliContext, { set, node }: OnlyFlags, options: VerifySetOptions): Promise<VerifiedSet> {
+async function selectSet(
+  ctx: BaseContext,
+  { set, node }: ComponentSource,
+  options: VerifySetOptions,
+): Promise<VerifiedSet> {
   if (set !== undefined) {
     const { value } = (await findSet(options.vault, set, node)).manifest;
     return verifySingleSet(value.node, value.seq, options);
   }
-  const newest = await newestUsable(node, shell.clock.now(), options);
-  for (const { id, why } of newest.passedOver) shell.warn(`${id} is skipped: ${why.join('; ')}`);
+  const newest = await newestUsable(node, ctx.clock.now(), options);
+  for (const { id, why } of newest.passedOver) {
+    ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
+  }
   return verifySingleSet(newest.node, newest.seq, options);
 }
 
-/** If the newest set has no identities and no set was named: the last set that has them. */
-async function withComponent(
-  shell: CliContext,
-  flags: OnlyFlags,
+/** If the newest set has no identities and the user named no set, falls back to the last set that has them. */
+async function resolveAbsence(
+  ctx: BaseContext,
   set: VerifiedSet,
+  { component, isNamed }: { readonly component: string; readonly isNamed: boolean },
   options: VerifySetOptions,
 ): Promise<VerifiedSet> {
-  const wanted = set.proof.artifacts.find(({ component }) => component === flags.only);
-  if (wanted === undefined || !isAbsence(wanted.artifact)) return set;
+  const stored = set.proof.artifacts.find((each) => each.component === component);
+  if (stored === undefined || !isAbsence(stored.artifact)) return set;
   const absence = findIdentitiesAbsence(set.manifest.value);
   const { lastIn } = absence ?? {};
-  const why = `${set.report.set} has no ${flags.only}: ${absence === undefined ? 'none' : describeAbsence(absence)}`;
-  if (flags.set !== undefined || lastIn === undefined) {
+  const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsence(absence)}`;
+  if (isNamed || lastIn === undefined) {
     throw new UsageError(why, lastIn === undefined ? 'No earlier set has them.' : `Take them from --set ${lastIn}.`);
   }
-  shell.warn(`${why}; ${lastIn} has them`);
+  ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
   const { value } = (await findSet(options.vault, lastIn)).manifest;
   return verifySingleSet(value.node, value.seq, options);
 }
@@ -145,10 +118,10 @@ export async function writeSecretly(
  * Unpacks an archive into a new folder that only its owner can read, or into an empty one. The folder appears when all of its
  * files are there. Rejects with `FileExists`, `FileNotWritten` or `NotUnpacked`.
  */
-async function unpackSecretly(
+export async function unpackSecretly(
   path: string,
   archive: AsyncIterable<Uint8Array>,
-  { env, signal }: CliContext,
+  { childEnv, signal }: BaseContext,
 ): Promise<void> {
   await refuseFull(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
@@ -156,7 +129,7 @@ async function unpackSecretly(
     throw new FileNotWritten(`${path} cannot be written`, 'Name another folder with --to.', { cause });
   });
   try {
-    await unpackTar(archive, unfinished, env, signal);
+    await unpackTar(archive, unfinished, childEnv, signal);
     // Replaces an empty folder, and nothing else.
     await rename(unfinished, path).catch((cause: unknown) => {
       throw fileExists(path, { cause });
@@ -167,8 +140,8 @@ async function unpackSecretly(
 }
 
 /**
- * Removes what a killed run has left of this file: nobody would look for unencrypted keys there. If another run is writing the
- * file now, that one fails, as one of the two must.
+ * Removes the temporary files of a killed run, which may contain unencrypted keys. If another run is writing the same
+ * file now, that run fails; one of the two has to.
  */
 async function removeUnfinished(path: string): Promise<void> {
   const folder = dirname(path);
@@ -177,7 +150,8 @@ async function removeUnfinished(path: string): Promise<void> {
   for (const name of names) if (name.startsWith(start)) await rm(join(folder, name), { force: true, recursive: true });
 }
 
-async function refuseFull(path: string): Promise<void> {
+/** Rejects with `FileExists` unless the path is free or an empty folder. */
+export async function refuseFull(path: string): Promise<void> {
   if ((await exists(path)) && !(await isEmptyFolder(path))) throw fileExists(path);
 }
 
@@ -192,7 +166,7 @@ export async function refuseTaken(path: string): Promise<void> {
   if (await exists(path)) throw fileExists(path);
 }
 
-/** Checked first, to avoid needless decryption. `open` and `link` report other problems. */
+/** The path is checked first, to avoid needless decryption. `open` and `link` report other problems. */
 const exists = (path: string): Promise<boolean> =>
   lstat(path).then(
     () => true,
@@ -208,19 +182,19 @@ async function fill(
   bytes: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const refused = (cause: unknown): never => {
+  const throwNotWritten = (cause: unknown): never => {
     throw new FileNotWritten(
-      `${path} cannot be written to its end; nothing of it was left`,
+      `${path} cannot be written completely; nothing of it was left`,
       'Free space there, or name a file on another disk with --to.',
       { cause },
     );
   };
   try {
-    for await (const piece of bytes) {
+    for await (const chunk of bytes) {
       signal.throwIfAborted();
-      await file.writeFile(piece).catch(refused);
+      await file.writeFile(chunk).catch(throwNotWritten);
     }
-    await file.sync().catch(refused);
+    await file.sync().catch(throwNotWritten);
   } finally {
     await file.close();
   }

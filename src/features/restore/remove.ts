@@ -1,9 +1,9 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { orphanText, removedText } from '../../cli/render/restore/left-databases.ts';
+import * as z from 'zod';
 import { getPayloadNodes } from '../../config/payloads.ts';
-import { omitSecretVariables } from '../../config/secrets.ts';
 import { findNewestSetSeq, readManifest } from '../../vault/manifests.ts';
-import { getNode, loadConfig } from '../shared/config.ts';
+import { getNode } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
 import { type FoundDatabase, removeLeftDatabases } from './apply/left-databases.ts';
@@ -11,25 +11,53 @@ import { removeCommand } from './plan/left-databases.ts';
 import { prepareStopped } from './plan/prepare-stopped.ts';
 import { restoreSources } from './plan/sources.ts';
 
-/** Removes databases that restores have left. Refuses any other database, and one that is in use. */
-export async function restoreRemove(shell: CliContext, _: object, names: readonly string[]): Promise<CommandResult> {
-  const loaded = await loadConfig(shell);
-  const { config } = loaded;
-  const vault = await openVault(config.vault, loaded.path);
-  const environment = omitSecretVariables(shell.env, config);
+export interface RemoveRequest {
+  readonly databases: readonly string[];
+}
+
+export const RemoveJson = z.strictObject({
+  databases: z.array(
+    z.strictObject({
+      database: z.string(),
+      kind: z.enum(['unfinished', 'before', 'taken-back']),
+      set: z.string(),
+      plan: z.string().nullable(),
+      at: z.string().nullable(),
+      removable: z.boolean(),
+      when: z.string(),
+      server: z.string(),
+      bytes: z.number().nullable(),
+    }),
+  ),
+});
+export type RemoveResult = Json<typeof RemoveJson>;
+
+/** Drops databases that restores have left. Refuses any other database, and one that is in use. */
+export async function removeLeftovers(ctx: Context, request: RemoveRequest): Promise<RemoveResult> {
+  const { config } = ctx;
+  const vault = await openVault(config.vault, ctx.path);
   const nodes = [...config.nodes, ...getPayloadNodes(config)].map(({ name }) => name);
-  // The names of these databases contain the node.
-  const byNode = Map.groupBy(names, (database) => nodes.find((node) => database.includes(`_${node}-`)));
-  const [stranger] = byNode.get(undefined) ?? [];
-  if (stranger !== undefined) throw new NotLeftOver(stranger, 'no restore of a node of this config has left it');
-  const removed: FoundDatabase[] = [];
-  for (const [name = '', databases] of byNode) {
-    const last = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-    const { node } = await prepareStopped(loaded, getNode(config, name), vault, last);
-    const sources = [...(await restoreSources(loaded, node)).values()];
-    const done = await removeLeftDatabases(name, databases, sources, { environment, vault });
-    removed.push(...done.removed);
-    for (const line of orphanText(done.orphans, (each) => removeCommand(shell, each))) shell.warn(line);
+  // A restore puts the node's name into the names of the databases that it leaves.
+  const byNode = Map.groupBy(request.databases, (database) => nodes.find((node) => database.includes(`_${node}-`)));
+  const [unknown] = byNode.get(undefined) ?? [];
+  if (unknown !== undefined) throw new NotLeftOver(unknown, 'no restore of a node of this config has left it');
+  const databases: FoundDatabase[] = [];
+  for (const [name = '', names] of byNode) {
+    const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
+    const { node } = await prepareStopped(ctx, getNode(config, name), vault, newest);
+    const sources = [...(await restoreSources(ctx, node)).values()];
+    const { removed, orphans } = await removeLeftDatabases(name, names, sources, { environment: ctx.childEnv, vault });
+    databases.push(...removed);
+    reportOrphans(ctx, orphans);
   }
-  return { exit: 0, code: 'REMOVED', data: { databases: removed }, text: removedText(removed) };
+  return { databases };
+}
+
+/** Warns that a restore can no longer be undone, with the command that removes the rest of its old databases. */
+function reportOrphans(ctx: Context, orphans: readonly FoundDatabase[]): void {
+  for (const [set, databases] of Map.groupBy(orphans, (orphan) => orphan.set)) {
+    const names = databases.map(({ database }) => database);
+    const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is of no use: ${removeCommand(ctx, names)}`;
+    ctx.report({ type: 'warning', message });
+  }
 }

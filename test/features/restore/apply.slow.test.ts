@@ -1,15 +1,23 @@
 import { chmod, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { parseRestoreMark } from '../../../src/core/restore/state.ts';
 import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply.ts';
 import { removeLeftDatabases } from '../../../src/features/restore/apply/left-databases.ts';
 import { namesNow } from '../../../src/features/restore/apply/names-now.ts';
 import { previewPlan } from '../../../src/features/restore/apply/preview.ts';
+import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
 import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
+import { applyRestore } from '../../../src/features/restore/apply.ts';
+import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json.ts';
+import { RemoveJson, removeLeftovers } from '../../../src/features/restore/remove.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { soon } from '../../support/processes.ts';
 import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
@@ -79,6 +87,46 @@ describeWithPostgres('restore apply', () => {
       plan: plan.id,
       fencedBy: 'a test',
     });
+  });
+
+  test('the use cases preview, apply and undo a plan, and remove what it has left', async () => {
+    const { plan, options } = await world.target('direct');
+    const { folder: cwd, network, keys } = world;
+    await writeFile(join(cwd, 'ledgerhold.yaml'), renderDemoConfig(network, (await generateAgeIdentity()).recipient));
+    await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
+    const env = {
+      ...process.env,
+      [SECRET_VARIABLE]: network.client.clientSecret,
+      LEDGERHOLD_DEMO_APP_URL: options.source('validator-app').url,
+      LEDGERHOLD_DEMO_PARTICIPANT_URL: options.source('participant').url,
+    };
+    const events: ProgressEvent[] = [];
+    const ctx = await loadTestContext({ cwd, env, events });
+    const apply = async (request: Partial<ApplyRequest>) => {
+      const common = { plan, planFile: 'plan.json', identity: 'identity.txt', fenced: {} };
+      const result = await applyRestore(ctx, { ...common, ...request });
+      assertMatchesSchema(ApplyJson, toApplyJson(result));
+      return result;
+    };
+    expect(await apply({ dryRun: true })).toMatchObject({ kind: 'databases-previewed', status: 'previewed' });
+    expect(await apply({ undo: true })).toMatchObject({ kind: 'databases-undone', status: 'not-undone' });
+    const seen: RestoreStep[] = [];
+    expect(await apply({ openProgress: async () => ({ onStep: steps(seen), close: async () => {} }) })).toMatchObject({
+      kind: 'databases-restored',
+      status: 'restored',
+      removeCommand:
+        'ledgerhold restore remove direct_app_before_validator-1-1 direct_participant_before_validator-1-1',
+    });
+    expect(seen.at(-1)).toEqual({ kind: 'in-place', component: 'participant' });
+    expect(await apply({ undo: true })).toMatchObject({ status: 'undone', forks: [] });
+
+    await expect(removeLeftovers(ctx, { databases: ['direct_app'] })).rejects.toMatchObject({ name: 'NotLeftOver' });
+    const databases = ['direct_app_validator-1-1', 'direct_participant_validator-1-1'];
+    const removed = await removeLeftovers(ctx, { databases });
+    assertMatchesSchema(RemoveJson, removed);
+    expect(removed.databases.map(({ database }) => database).toSorted()).toEqual(databases);
+    expect(await world.databases('direct')).toEqual(['direct_app', 'direct_participant']);
+    expect(events.filter(({ message }) => message.includes('no record'))).toEqual([]);
   });
 
   const sql = async (database: string, ...commands: string[]) => {

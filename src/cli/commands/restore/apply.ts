@@ -1,11 +1,28 @@
 import { type Command, Option } from 'commander';
-import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
-import { type ApplyFlags, restoreApply } from '../../../features/restore/apply.ts';
-import { withFenced } from '../../../features/restore/plan/statement.ts';
-import type { HandlerFactory } from '../../command.ts';
+import { ConfigMissing } from '../../../config/missing.ts';
+import { CHAIN_HAZARDS, type ChainHazard } from '../../../core/restore/chain-plan.ts';
+import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
+import { applyRestore, readPlanToApply } from '../../../features/restore/apply.ts';
+import { ApplyJson, toApplyJson } from '../../../features/restore/apply-json.ts';
+import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { createBaseContext, loadContext } from '../../context.ts';
+import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
+import { renderApplyResult } from '../../render/restore/apply-result.ts';
+import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
+
+interface ApplyFlags extends VaultAccess, FenceFlags {
+  readonly dryRun?: boolean;
+  readonly undo?: boolean;
+  readonly identity?: string;
+  readonly to?: string;
+  readonly binary?: string;
+  readonly genesis?: string;
+  readonly accept?: readonly ChainHazard[];
+}
 
 export function defineApply(command: Command, act: HandlerFactory): void {
-  withFenced(
+  addFenceOptions(
     command
       .command('apply')
       .description('carry out a plan; after an interruption, run it again to continue')
@@ -13,6 +30,51 @@ export function defineApply(command: Command, act: HandlerFactory): void {
   )
     .option('--dry-run', 'check everything, show the steps, and change nothing')
     .option('--undo', 'undo the restore: the old databases get their names back')
-    .addOption(new Option('--accept <hazard...>', 'of a chain: restore in spite of this').choices(CHAIN_HAZARDS))
-    .action(act<ApplyFlags>(restoreApply));
+    .addOption(new Option('--accept <hazard...>', 'for a chain: restore despite these hazards').choices(CHAIN_HAZARDS))
+    .action(act<ApplyFlags>(runApply));
+}
+
+const OUTCOMES: Readonly<Record<ApplyResult['status'], Pick<CommandResult, 'exit' | 'code'>>> = {
+  previewed: { exit: 0, code: 'PREVIEWED' },
+  uncertain: { exit: 3, code: 'PREVIEWED' },
+  blocked: { exit: 5, code: 'PREVIEWED' },
+  restored: { exit: 0, code: 'RESTORED' },
+  incomplete: { exit: 1, code: 'RESTORED_INCOMPLETE' },
+  unchecked: { exit: 3, code: 'RESTORED_UNCHECKED' },
+  undone: { exit: 0, code: 'UNDONE' },
+  'not-undone': { exit: 3, code: 'NOT_UNDONE' },
+};
+
+export async function runApply(
+  cli: CliContext,
+  flags: ApplyFlags,
+  [planFile = '']: readonly string[],
+): Promise<CommandResult> {
+  const { dryRun, undo, identity, to, binary, genesis, accept } = flags;
+  const request = {
+    planFile,
+    dryRun,
+    undo,
+    identity,
+    fenced: toFenceConfirmation(flags),
+    chain: { datadir: to, binary, genesis, accept },
+    openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),
+  };
+  const plan = await readPlanToApply(createBaseContext(cli), request);
+  const isChain = plan.format === 'ledgerhold/chain-restore-plan/1';
+  const ctx = isChain ? await loadChainContext(cli, flags) : await loadContext(cli, flags);
+  const result = await applyRestore(ctx, { ...request, plan });
+  return { ...OUTCOMES[result.status], data: toApplyJson(result), schema: ApplyJson, text: renderApplyResult(result) };
+}
+
+/** A chain's plan names its vault, so it needs the config only for the keys, unless --public-key or --vault is given. */
+async function loadChainContext(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
+  try {
+    return await loadContext(cli, access);
+  } catch (error) {
+    if (!(error instanceof ConfigMissing)) throw error;
+    const ctx = createVaultContext(createBaseContext(cli), access, () => undefined);
+    if (access.publicKey !== undefined || access.vault !== undefined) return ctx;
+    return { ...ctx, readTrustedKeys: () => Promise.reject(error) };
+  }
 }

@@ -1,17 +1,30 @@
-import { type Command } from 'commander';
-import { type OnlyFlags, restoreOnly } from '../../../features/restore/one-component.ts';
-import { withFenced } from '../../../features/restore/plan/statement.ts';
+import type { Command } from 'commander';
+import { ExtractJson, extractComponent } from '../../../features/restore/extract.ts';
+import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
 import { BINARY_OPTION, GENESIS_OPTION } from '../../../features/restore/settings.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION } from '../../../features/shared/trust.ts';
-import { VAULT_OPTION } from '../../../features/shared/vaults.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadVaultContext } from '../../context.ts';
+import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { renderExtracted } from '../../render/restore/only.ts';
+import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
+
+interface OnlyFlags extends VaultAccess, FenceFlags {
+  readonly lookOnly?: boolean;
+  readonly only?: string;
+  readonly to?: string;
+  readonly set?: string;
+  readonly node?: string;
+  readonly identity?: string;
+}
 
 /** `restore --only`. Its options also apply to the subcommands. */
 export function defineOnly(command: Command, act: HandlerFactory): void {
-  withFenced(command)
+  addFenceOptions(command)
     .option(
       '--look-only',
-      'unpack a stored state without proof that the old node is stopped: no node may start with it',
+      'unpack a stored state without checking that the old node is stopped; never start a node from it',
     )
     .option('--only <component>', 'only this component; with plan: refused if that would fork the node')
     .option(
@@ -19,11 +32,29 @@ export function defineOnly(command: Command, act: HandlerFactory): void {
       'the file for --only, or the new folder for a stored state; with plan: the latest time of the set, such as 2026-11-21T08:00, by default in the config’s time zone; with apply of a chain: a new data directory',
     )
     .option('--set <set>', 'node/number, a number, a slot, or latest; default: the newest good one')
-    .option('--node <name>', 'where there are several')
+    .option('--node <name>', 'the node, if there are several')
     .option(...IDENTITY_OPTION)
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .option(...GENESIS_OPTION)
     .option(...BINARY_OPTION)
-    .action(act<OnlyFlags>(restoreOnly));
+    .action(act<OnlyFlags>(runOnly));
+}
+
+async function runOnly(cli: CliContext, flags: OnlyFlags): Promise<CommandResult> {
+  const { only: component, to, set, node, identity, lookOnly = false } = flags;
+  refuseMixed(node, set);
+  if (component === undefined || to === undefined) {
+    throw new UsageError('restore needs --only and --to, or plan, or apply', 'See `ledgerhold restore --help`.');
+  }
+  const result = await extractComponent(await loadVaultContext(cli, flags), {
+    component,
+    to,
+    lookOnly,
+    fenced: toFenceConfirmation(flags),
+    ...(set !== undefined && { set }),
+    ...(node !== undefined && { node }),
+    ...(identity !== undefined && { identity }),
+  });
+  return { exit: 0, code: 'WRITTEN', data: result, schema: ExtractJson, text: renderExtracted(result) };
 }

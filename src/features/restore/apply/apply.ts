@@ -47,17 +47,17 @@ export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   readonly onStep?: (step: RestoreStep) => void;
   /** Called before the first restore, with each reason why it could fail. */
   readonly onDoubt?: (component: string, doubt: LeftOut) => void;
-  /** Called when a client that may write comes to a database that is replaced. Before the switch, that refuses it. */
+  /** Called when a client that may write connects to a database that is being replaced. That blocks the switch. */
   readonly onWriter?: WatchOptions['onWriter'];
-  /** Called before the first restore, unless all is in place. Rejects if the node would not fit with others. */
+  /** Called before the first restore, unless all is in place. Rejects if the node would conflict with other nodes. */
   readonly refuseMisfits?: () => Promise<void>;
-  /** Called when nothing refuses the restore any more, before it changes anything. Not called if all is in place. */
+  /** Called once all checks have passed, before anything is changed. Not called if all is in place. */
   readonly onBegin?: () => Promise<void>;
   /** Readings of components that were restored elsewhere, by name. */
   readonly readings?: ReadonlyMap<string, Reading>;
 }
 
-/** The progress of a restore. `bytes` of the dump are done, `of` is its whole size. */
+/** The progress of a restore. `bytes` of the dump are done, `of` is its total size. */
 export type RestoreStep =
   | { readonly kind: 'restoring'; readonly component: string; readonly bytes: number; readonly of: number }
   | { readonly kind: 'checked' | 'found-checked' | 'found-in-place' | 'in-place'; readonly component: string };
@@ -68,7 +68,7 @@ export interface Applied {
   readonly database: string;
   /** The new name of the old database; null if there was none. */
   readonly keptAs: string | null;
-  /** Settings of the old one that only another user may make, such as a superuser. */
+  /** Settings of the old database that were not copied, because they need another user, such as a superuser. */
   readonly lost: readonly string[];
   /** What differs from the captured database, and the statement that corrects it. */
   readonly leftOut: readonly LeftOut[];
@@ -77,8 +77,8 @@ export interface Applied {
 }
 
 /**
- * Restores each database of the plan beside the one in use, and checks that it is what was captured. Changes the names only
- * if all of them are. After an interruption, run it again: it continues from the names and comments of the databases.
+ * Restores each database of the plan into a staging database, and checks that it matches the capture. Swaps the names
+ * only if all of them do. After an interruption, call it again: it continues from the databases' names and comments.
  * Rejects with a class of `errors.ts`, `NoSafeSet`, `ArtifactDamaged`, `IdentityNeeded`, or an error of the databases.
  */
 export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promise<Applied[]> {
@@ -125,7 +125,7 @@ async function unfinished({ all }: Places): Promise<[Place, UsableState][]> {
 
 type Fenced = ApplyOptions & { readonly fencedBy: string };
 
-/** Proves the set again, and checks that it has the plan's artifacts. */
+/** Verifies the set again, and checks that it has the plan's artifacts. */
 export async function soundSet(
   plan: RestorePlan,
   options: VerifySetOptions,
@@ -196,14 +196,14 @@ async function prepare(places: Places, set: VerifiedSet & { meaning: Meaning }, 
   checkMeaning(places.plan.set, [...restored, ...notIn(places.plan, set)], set.meaning, acceptsDoubt(places.plan));
   for (const place of places.all) {
     const { next, names } = await usableState(place);
-    // Until now it is marked as unfinished.
+    // Only a database that this call has restored is still marked as unfinished.
     if (next !== 'restore') continue;
     await markChecked(place, names, options);
     options.onStep?.({ kind: 'checked', component: place.component.component });
   }
 }
 
-/** The set's other components, as they were captured: without them there may be nothing to compare. */
+/** The set's components that the plan omits, with their captured readings: the invariants may need them. */
 const notIn = ({ components }: RestorePlan, { manifest, proof }: VerifiedSet): Restored[] =>
   manifest.value.components
     .filter(({ component }) => !components.some((planned) => planned.component === component))
@@ -227,7 +227,7 @@ function besideOptions({ component: { component, artifact } }: Place, options: O
   return { ...options, onBytes };
 }
 
-/** Changes all names on one server in one transaction. */
+/** Puts the restored databases in place, with one transaction for all renames on a server. */
 async function switchOver(places: Places, options: Fenced, watch?: Watch): Promise<Applied[]> {
   const applied: Applied[] = [];
   for (const [server, ours] of places.byServer()) {
@@ -251,7 +251,7 @@ async function switchOver(places: Places, options: Fenced, watch?: Watch): Promi
   return applied;
 }
 
-/** Asks only the server, so that a second run reports the same. `earlier`: an earlier run put it in place. */
+/** Reads the result from the server, so that a second run reports the same. `earlier`: an earlier run put it in place. */
 async function appliedAt(place: Place, earlier: boolean): Promise<Applied> {
   const { component, target, server } = place;
   const state = await usableState(place);

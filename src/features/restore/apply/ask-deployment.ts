@@ -17,7 +17,7 @@ async function answer(env: Environment, program: string, ...args: readonly strin
   );
 }
 
-/** What is known of a folder of `docker compose` and its containers. */
+/** Reads the variables of a `docker compose` folder, and the image tag of its containers. */
 export async function askCompose(
   dir: string,
   env: Environment,

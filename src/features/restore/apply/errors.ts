@@ -11,7 +11,7 @@ export const FenceMissing = defineError('FenceMissing', 'refused', (node: string
   'Run the plan’s stop commands on every host where a copy of the node may run. Then repeat with --fenced.',
 ]);
 
-/** No statement changes that. */
+/** The old node is known to be running. A person's confirmation does not override this. */
 export const OldNodeActive = defineError('OldNodeActive', 'refused', (node: string, seen: readonly string[]) => [
   `another node can still act with the keys of ${node}, so that two could spend the same assets: ${seen.join('; ')}`,
   'Stop it, see that nothing starts it again, and wait a minute. Then run this again. Nothing was restored.',
@@ -65,13 +65,13 @@ export const ForeignSubscription = defineError(
   ],
 );
 
-/** Rights, roles or disk space are missing that a restore needs. */
+/** A restore needs permissions, roles or disk space that are missing. */
 export const NotReadyToRestore = defineError(
   'NotReadyToRestore',
   'refused',
   (component: string, missing: readonly LeftOut[]) => [
     `${component} cannot be restored yet: ${missing.map(({ what, why }) => `${what} is missing: ${why}`).join('; ')}`,
-    `Let somebody who may run this on the server, then run this again: ${missing.map(({ make }) => make).join(' ')}`,
+    `Have a user with the permission run this on the server, then run this again: ${missing.map(({ make }) => make).join(' ')}`,
   ],
 );
 
@@ -89,11 +89,11 @@ export const SetNotSound = defineError('SetNotSound', 'violation', (set: string,
 
 /** The only violation is that an unknown key has signed. */
 export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: string, why: string) => [
-  `${what} cannot be proved: ${why}`,
+  `${what} cannot be verified: ${why}`,
   GIVE_ALL_KEYS,
 ]);
 
-/** Throws `SignerUnknown` if every violation is of an unknown key. */
+/** Throws `SignerUnknown` if every violation is a signature by an unknown key. */
 export function refuseUnknownSigner(what: string, findings: readonly Finding[]): void {
   const violations = findings.filter(({ level }) => level === 'violation');
   const [first] = violations;
@@ -102,9 +102,9 @@ export function refuseUnknownSigner(what: string, findings: readonly Finding[]):
   }
 }
 
-/** The set is not proven, and the plan does not accept that. */
+/** The set could not be verified, and the plan does not accept that. */
 export const SetNotProven = defineError('SetNotProven', 'unknown', (set: string, findings: readonly string[]) => [
-  `set ${set} cannot be proved: ${findings.join('; ')}`,
+  `set ${set} cannot be verified: ${findings.join('; ')}`,
   'Give the public key with --public-key, or make a plan that accepts it: restore plan --accept unproven.',
 ]);
 
@@ -145,13 +145,13 @@ export const RestoreTooSlow = defineError(
   ],
 );
 
-/** A person has not made the volume from the snapshot yet, or something has written to it since. */
+/** The volume has not been created from the snapshot yet, or something has written to it since. */
 export const VolumeNotBack = defineError('VolumeNotBack', 'refused', (component: string, set: string, why: string) => [
   `${component} does not have what set ${set} has: ${why}`,
   'Run the commands of the plan that make its volume from the snapshot, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands. Do not start the node.',
 ]);
 
-/** Its cluster makes a volume from a snapshot, and this machine cannot. */
+/** Only the node's cluster can create a volume from the snapshot, so a drill on this machine cannot restore it. */
 export const VolumeNotDrilled = defineError('VolumeNotDrilled', 'external', (component: string) => [
   `${component} is in a snapshot of a volume, which a drill cannot restore`,
   'Make a second volume from it where the first one is, and start a PostgreSQL on it that the node does not use.',

@@ -6,11 +6,11 @@ import { stateOf } from './target.ts';
 export interface LeftByPlan {
   readonly component: string;
   readonly database: string;
-  /** `part`: half restored. `whole`: restored beside the one in use. `in-place`: in use. */
+  /** `part`: half restored. `whole`: restored into its staging database. `in-place`: in use. */
   readonly state: 'part' | 'whole' | 'in-place';
 }
 
-/** Rejects like `openPlaces`. */
+/** Lists what an unfinished restore of this plan has left. Rejects like `openPlaces`. */
 export async function leftByPlan(plan: RestorePlan, options: PlacesOptions): Promise<LeftByPlan[]> {
   const places = await openPlaces(plan, options);
   try {

@@ -29,7 +29,7 @@ export interface LeftOptions extends ToolOptions {
   readonly vault: Vault;
 }
 
-/** Asks every server with a database of `node`. Rejects with a named `CaptureFailed` if one does not answer. */
+/** Queries every server with a database of `node`. Rejects with a named `CaptureFailed` if one does not answer. */
 export async function findLeftDatabases(
   node: string,
   sources: readonly PostgresSource[],
@@ -49,7 +49,7 @@ export async function findLeftDatabases(
   return [...found.values()];
 }
 
-/** SHA-256 of the manifests in the vault that databases say they were restored from. */
+/** The SHA-256 digests of the vault's manifests for the sets that the databases' marks name. */
 async function manifestsOf(
   node: string,
   databases: readonly ListedDatabase[],

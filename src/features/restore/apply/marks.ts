@@ -6,7 +6,7 @@ import type { ToolOptions } from '../../../io/postgres/tools.ts';
 /** A restore that has put an artifact in place on a server, and that was not undone. */
 export type DoneRestore = Pick<RestoreMark, 'set' | 'artifact' | 'at'>;
 
-/** From the comments of the server's databases. Rejects with a named `CaptureFailed`. */
+/** Reads the restores from the comments of the server's databases. Rejects with a named `CaptureFailed`. */
 export async function restoresOn(source: PostgresSource, tools: ToolOptions): Promise<DoneRestore[]> {
   const databases = await withDatabaseServer(source, tools, (server) => server.listDatabases());
   return databases.flatMap(({ comment }) => {

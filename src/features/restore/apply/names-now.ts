@@ -10,7 +10,7 @@ export interface NamesNow {
   readonly keptAs: string | null;
 }
 
-/** By component. Rejects like `openPlaces`, and with `ForeignDatabase`. */
+/** The names for each component. Rejects like `openPlaces`, and with `ForeignDatabase`. */
 export async function namesNow(
   plan: RestorePlan,
   set: VerifiedSet,

@@ -56,7 +56,7 @@ export async function openPlaces(plan: RestorePlan, options: PlacesOptions): Pro
   }
 }
 
-/** Contains the user, because a transaction has only one. */
+/** Identifies a connection. Includes the user, because a transaction runs as one user. */
 export function serverKey(source: PostgresSource): string {
   const { host, port, user, via } = parseConnection(source);
   return JSON.stringify([host, port, user, via]);

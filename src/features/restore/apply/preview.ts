@@ -16,7 +16,7 @@ export interface Preview {
   readonly visitors: readonly string[];
   /** What would differ from the captured database; null if there is no identity to open the dump. */
   readonly leftOut: readonly LeftOut[] | null;
-  /** Disk space that the restore needs at most. */
+  /** The most disk space that the restore needs. */
   readonly bytes: number;
   /** Why the restore could fail. */
   readonly doubts: readonly LeftOut[];

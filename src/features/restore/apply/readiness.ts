@@ -1,7 +1,9 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
+import type { ByteFilter } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
+import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../io/postgres/errors.ts';
 import { openDump } from '../../../io/postgres/restore.ts';
@@ -13,7 +15,6 @@ import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import type { ApplyOptions } from './apply.ts';
 import { NotReadyToRestore } from './errors.ts';
 import type { Place } from './target.ts';
 
@@ -22,7 +23,7 @@ export interface Wanted {
   readonly place: Place;
   /** The name under which it will be restored. */
   readonly beside: string;
-  /** Of its capture. */
+  /** The end receipt of the database's capture. */
   readonly receipt: Pick<EndReceipt, 'notes' | 'versions'> | undefined;
 }
 
@@ -38,18 +39,21 @@ export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proo
 export interface Readiness {
   /** What would differ from the captured database; undefined if there is no identity to open the dump. */
   readonly leftOut: readonly LeftOut[] | undefined;
-  /** Disk space that it needs at most. */
+  /** The most disk space that the restore needs. */
   readonly bytes: number;
   /** Why the restore could fail, although nothing is known to be missing. */
   readonly doubts: readonly LeftOut[];
 }
 
 interface Found extends Readiness {
-  /** What must be done before. */
+  /** What must be fixed before the restore. */
   readonly missing: readonly LeftOut[];
 }
 
-type ReadinessOptions = Pick<ApplyOptions, 'vault' | 'decrypt'>;
+interface ReadinessOptions {
+  readonly vault: Vault;
+  readonly decrypt?: ByteFilter;
+}
 
 /**
  * Resolves to the readiness of each component. Rejects with `NotReadyToRestore` if something is missing that a restore of
@@ -92,7 +96,7 @@ async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: Read
   }
 }
 
-/** `pg_hba.conf` can name databases. The server checks it before it looks whether the database exists. */
+/** Tries to log in to the staging database. The server applies `pg_hba.conf` before it checks that a database exists. */
 async function loginMissing({ source, tools }: Place, database: string): Promise<LeftOut[]> {
   const connection = { ...parseConnection(source), database };
   try {
@@ -108,7 +112,7 @@ async function loginMissing({ source, tools }: Place, database: string): Promise
   }
 }
 
-/** An older server refuses what it does not know yet, and rows may need that. */
+/** Warns if the server is older than the captured one: it rejects newer features, which the data may need. */
 export function versionDoubts(captured: string | undefined, { version }: Pick<ServerFacts, 'version'>): LeftOut[] {
   const major = captured === undefined ? version : parseMajorVersion(captured);
   if (major <= version) return [];
@@ -116,7 +120,7 @@ export function versionDoubts(captured: string | undefined, { version }: Pick<Se
   return [{ what: `PostgreSQL ${major}`, why, make: `-- restore into a server of version ${major}` }];
 }
 
-/** Databases on one server share its disk, so this is found out for the first of them. */
+/** Checks the server's free space. Its databases share the disk, so only the first of them gets the result. */
 export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
   const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
   const room = ours[0] === wanted ? await wanted.place.server.queryFreeSpace() : undefined;
@@ -133,7 +137,7 @@ export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<P
   const names = ours.map(({ place }) => place.component.component).join(' and ');
   const needs = room < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
   const why = `the server's disk has ${formatBytes(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
-  const lack = [{ what: 'room on the disk', why, make: '-- free some space, or give the server a larger disk' }];
+  const lack = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
   return room < least ? { missing: lack, doubts: [] } : { missing: [], doubts: lack };
 }
 

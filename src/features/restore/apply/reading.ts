@@ -8,7 +8,7 @@ import {
 import type { SetVerification } from '../../../vault/sets/verify-set.ts';
 import { RestoredDiffers, SetNotProven } from './errors.ts';
 
-/** The parts of a protocol that a restore needs: how to read positions, and their laws. */
+/** The parts of a protocol that a restore needs: how to read positions, and their invariants. */
 export type Meaning = Pick<
   NonNullable<SetVerification['protocol']>,
   'laws' | 'sameIdentity' | 'positions' | 'contents'
@@ -19,7 +19,7 @@ export interface Restored extends ComponentReading {
   readonly attested: Reading | undefined;
 }
 
-/** The reading of a restored database. Throws `RestoredDiffers` if it is surely not a database of that role. */
+/** The reading of a restored database. Throws `RestoredDiffers` if it is certainly not a database of that role. */
 export function readingOf(component: string, role: string, facts: Facts, { positions }: Meaning): Reading {
   const reading = positions.read(role, facts);
   if (reading.status === 'refused') throw new RestoredDiffers(component, reading.reason);
@@ -27,8 +27,8 @@ export function readingOf(component: string, role: string, facts: Facts, { posit
 }
 
 /**
- * Compares the readings with those at the capture, and checks the ledger's laws again. Throws `RestoredDiffers`; in case of
- * doubt `SetNotProven`, unless `doubtAccepted`.
+ * Compares the readings with those at the capture, and checks the ledger's invariants again. Throws `RestoredDiffers`,
+ * or `SetNotProven` if the verdict is unknown and that is not accepted.
  */
 export function checkMeaning(
   set: string,
@@ -48,7 +48,6 @@ export function checkMeaning(
   if (verdict.status === 'unknown' && !doubtAccepted) throw new SetNotProven(set, verdict.reasons);
 }
 
-/** For people. */
 export function readingText(reading: Reading | undefined): string {
   if (reading === undefined) return 'nothing';
   if (reading.status === 'unknown') return `"${reading.reason}"`;

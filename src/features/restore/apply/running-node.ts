@@ -14,30 +14,30 @@ import { refuseNewer, soundSet } from './apply.ts';
 import { FenceMissing, OldNodeActive } from './errors.ts';
 
 export interface RunningNodeOptions extends VerifySetOptions {
-  /** Opens what is encrypted; absent where nothing is. */
+  /** Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
-  /** Who says that the old node is stopped and stays so; absent if nobody does. */
+  /** The confirmation that the old node is stopped and stays stopped; absent if nobody gave one. */
   readonly statement?: Statement;
   readonly clock: Clock;
   /** Absent for a ledger that cannot tell whether the old node can still act. */
   readonly fence?: {
     readonly look: (old: OldNode) => Promise<FenceEvidence>;
-    /** Keeps a new node from acting that has the old one's keys already. */
+    /** Pauses a new node that already has the old node's keys. */
     readonly hold: (old: OldNode) => Promise<void>;
   };
-  /** Keeps why only one node can act, before the new one gets the first key. */
+  /** Records the evidence that only one node can act. Called before the new node gets the first key. */
   readonly record: (takeover: Omit<Takeover, 'format' | 'n'>) => Promise<void>;
   /** Rejects if the node must not get a component. Changes nothing. */
   readonly preflight: (component: string, bytes: Uint8Array) => Promise<void>;
-  /** Puts the captured bytes of a component back into the node, and says what became of them. */
+  /** Sends a component's captured bytes to the node, and resolves to the ledger's summary of the import. */
   readonly putBack: (component: string, bytes: Uint8Array) => Promise<Readonly<Record<string, string>>>;
 }
 
-/** What a node has taken of one component. */
+/** The result of restoring one component into a node. */
 export interface PutBack {
   readonly component: string;
   readonly at: string;
-  /** By name, in the ledger's words. */
+  /** The ledger's summary, as labels and texts. */
   readonly result: Readonly<Record<string, string>>;
 }
 
@@ -50,7 +50,7 @@ interface Proved {
   readonly old: OldNode | undefined;
 }
 
-/** Proves that a plan still holds, and looks at the old node. Rejects as `applyPlan` does. */
+/** Verifies that a plan is still valid, and inspects the old node. Rejects like `applyPlan`. */
 export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): Promise<Proved> {
   const set = await soundSet(plan, options);
   await refuseNewer(plan, options);
@@ -68,7 +68,7 @@ export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): P
 
 const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
 
-/** Who has had the keys since is then unknown. */
+/** With damaged takeover records, it is unknown which node has received the keys since the capture. */
 const lacking = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
   state: state === 'active' ? state : 'unproved',
   seen,
@@ -82,7 +82,7 @@ interface CapturedNode {
   readonly to: string;
 }
 
-/** The last node but the new one that has got the keys since the capture. */
+/** The address of the last node, other than the new one, that has received the keys since the capture. */
 async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vault: Vault): Promise<string | undefined> {
   for await (const takeover of readTakeoversNewestFirst(vault, node)) {
     if (takeover.at < endedAt) return undefined;
@@ -91,7 +91,7 @@ async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vaul
   return undefined;
 }
 
-/** By the first component that says whose it is. */
+/** Identifies the captured node by the first component whose reading has an identity. */
 function capturedNode({ components }: RestorePlan, { proof }: VerifiedSet): CapturedNode | undefined {
   for (const { component, target } of components) {
     const { start, end } = proof.receipts.get(component) ?? {};
@@ -105,9 +105,8 @@ function capturedNode({ components }: RestorePlan, { proof }: VerifiedSet): Capt
 }
 
 /**
- * Puts a set back into a node that runs. The bytes are proved while they are read, and nothing is sent before all of them
- * are. Run again after an interruption it continues. Rejects as `applyPlan` does, with `OldNodeActive`, or with what the node
- * fails with.
+ * Restores a set into a running node. A component is read and verified completely before any of it is sent. After an
+ * interruption, call it again to continue. Rejects like `applyPlan`, with `OldNodeActive`, or with the node's error.
  */
 export async function putBackPlan(
   plan: RestorePlan,
@@ -153,7 +152,7 @@ async function forEachComponent(
     try {
       await use(component, target.at, bytes);
     } finally {
-      // Private keys may be in it.
+      // The buffer may contain private keys.
       bytes.fill(0);
     }
   }

@@ -37,15 +37,15 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   ) => Promise<Facts | undefined>;
   readonly fencedBy?: string;
   readonly onStep?: (component: string, text: string) => void;
-  /** Called when nothing refuses the restore any more, before it creates anything. */
+  /** Called once all checks have passed, before anything is created. */
   readonly onBegin?: () => Promise<void>;
 }
 
-/** A component that was restored beside the old one, and its address. */
+/** A component that was restored as a new instance or cluster, and its address. */
 export interface RestoredCopy {
   readonly component: string;
   readonly kind: RdsTarget['snapshot']['kind'];
-  /** The names of the new and the old one, which has not changed. */
+  /** The identifiers of the new instance and of the old one, which has not changed. */
   readonly identifier: string;
   readonly old: string;
   readonly endpoint: Endpoint;
@@ -58,19 +58,26 @@ export interface SnapshotsRestored {
   readonly dropped: readonly string[];
   /** Components whose positions could not be read: then the restored node is not checked. */
   readonly unasked: readonly string[];
-  /** The readings of the others. */
+  /** The readings of the other components. */
   readonly readings: ReadonlyMap<string, Reading>;
 }
 
-/** A restore takes many minutes, and each check costs a call for each component. */
+/** The next step for one component's new instance or cluster. */
+export interface CopyPreview {
+  readonly component: string;
+  readonly identifier: string;
+  readonly step: CopyStep;
+}
+
+/** A restore takes many minutes, and each poll costs a call for each component. */
 const LOOK_SECONDS = 15;
 /** RDS loads data lazily, so that even terabytes are available within an hour. */
 const LONGEST_HOURS = 4;
 
 /**
- * Restores every snapshot or point in time of a plan as a new instance or cluster beside the one in use, and reads the positions of the
- * restored databases. After an interruption, run it again: it finds its own instances by their tags. Rejects with a class
- * of `errors.ts`, `NoSafeSet`, or like `SnapshotCopies`.
+ * Restores every snapshot or point in time of a plan as a new instance or cluster, and reads the positions of the
+ * restored databases. After an interruption, call it again: it finds its own instances by their tags. Rejects with a
+ * class of `errors.ts`, `NoSafeSet`, or like `SnapshotCopies`.
  */
 export async function restoreSnapshots(plan: RestorePlan, options: SnapshotRestoreOptions): Promise<SnapshotsRestored> {
   const set = await soundSet(plan, options);
@@ -78,7 +85,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   refuseOld(plan, set, options.clock.now());
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
   const targets = listNewInstances(plan);
-  // Checks all of them before it creates the first.
+  // All targets are checked before the first one is created.
   for (const [, target] of targets) await refuseGone(target, options);
   for (const [component, target] of targets) await stepOf(plan, component, target, options);
   await options.onBegin?.();
@@ -87,7 +94,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
   for (const [, target] of targets) {
     const found = await options.copies.find(target);
     dropped.push(...listDroppedSettings(target.snapshot), ...listRefusedSettings(target, found));
-    // A limit that somebody has set since stays.
+    // Keep a storage limit that somebody has set meanwhile.
     if (found?.maxStorageGibibytes === undefined) dropped.push(...(await restoreAutoscaling(target, options)));
   }
   const copies = rdsTargets(plan).flatMap(([component, { snapshot, log, beside }]) => {
@@ -102,11 +109,11 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
 export async function previewSnapshots(
   plan: RestorePlan,
   options: Omit<SnapshotRestoreOptions, 'pause' | 'ask'>,
-): Promise<{ readonly component: string; readonly identifier: string; readonly step: CopyStep }[]> {
+): Promise<CopyPreview[]> {
   const set = await soundSet(plan, options);
   refuseOld(plan, set, options.clock.now());
   await refuseNewer(plan, options);
-  const previews: { component: string; identifier: string; step: CopyStep }[] = [];
+  const previews: CopyPreview[] = [];
   for (const [component, target] of rdsTargets(plan)) {
     await refuseGone(target, options);
     const step = await stepOf(plan, component, target, options);
@@ -115,7 +122,7 @@ export async function previewSnapshots(
   return previews;
 }
 
-/** The components in RDS. Those that come back on one instance have the target of the first of them. */
+/** The components in RDS. Components that share a new instance all get the first one's target. */
 export function rdsTargets({ components }: RestorePlan): [component: string, RdsTarget][] {
   const all = components.flatMap(({ component, target }) => (target.kind === 'rds' ? [{ component, target }] : []));
   return all.map(({ component, target }) => {
@@ -135,13 +142,13 @@ function listRefusedSettings({ beside, snapshot }: RdsTarget, found: FoundCopy |
   return [`${beside} has the defaults of RDS, which refused these settings (${code}), so set them by hand: ${refused}`];
 }
 
-/** Resolves to a sentence if RDS refuses. */
+/** Resolves to a message for the user if RDS refuses the limit. */
 async function restoreAutoscaling(target: RdsTarget, { copies }: SnapshotRestoreOptions): Promise<string[]> {
   const limit = target.snapshot.settings.maxStorageGibibytes;
   if (limit === undefined) return [];
   const refusal = await copies.enableAutoscaling(target);
   if (refusal === undefined) return [];
-  // RDS takes no limit that is less than 10 % above the size, as of a source that has grown.
+  // RDS requires a limit at least 10 % above the size. A source that has grown may have a lower one.
   const accepted = Math.max(limit, Math.ceil((target.snapshot.allocatedGibibytes * 11) / 10));
   const command = `aws rds modify-db-instance --db-instance-identifier ${target.beside} --max-allocated-storage ${accepted}`;
   return [`${target.beside} has no storage autoscaling (${refusal}), so set it by hand: ${command}`];
@@ -151,7 +158,7 @@ type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'lookAtLog'>;
 
 async function refuseGone(target: RdsTarget, { copies, lookAtLog }: Sources): Promise<void> {
   if (target.log !== undefined) {
-    // A restore that has begun needs the log no more.
+    // A restore that has begun no longer needs the log.
     if ((await copies.find(target)) === undefined) await refuseOutside(target, target.log, lookAtLog);
     return;
   }
@@ -244,7 +251,7 @@ async function act(
 const stateText = ({ snapshot, log }: RdsTarget): string =>
   log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
 
-/** Checks the readings of the restored databases by the ledger's laws. Returns the components without a reading. */
+/** Checks the readings of the restored databases against the ledger's invariants. Returns the components without a reading. */
 async function askAll(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
@@ -255,7 +262,7 @@ async function askAll(
   const unasked: string[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
-    // What a point in time says is in no set.
+    // No set has a reading for a point in time.
     const isPoint = target.kind === 'rds' && target.log !== undefined;
     const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);
@@ -265,7 +272,7 @@ async function askAll(
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
     restored.push({ component, role, attested, reading });
   }
-  // Missing readings are reported, and are no doubt.
+  // Missing readings are reported in `unasked`, so an unknown verdict is not an error then.
   checkMeaning(plan.set, restored, meaning, unasked.length > 0);
   return { unasked, readings };
 }

@@ -3,7 +3,7 @@ import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { refuseUnknownSigner, SetNotProven, SetNotSound } from './errors.ts';
 import type { Meaning } from './reading.ts';
 
-/** Throws `SetNotSound` if a set has violations. Doubts are accepted. */
+/** Throws `SetNotSound` if a set has expired or has violations. Findings of the level `unknown` pass. */
 export function refuseUnsound(set: VerifiedSet): void {
   const { report } = set;
   if (report.expired) throw new SetNotSound(report.set, ['retention has removed what it held']);
@@ -12,7 +12,7 @@ export function refuseUnsound(set: VerifiedSet): void {
   if (violations.length > 0) throw new SetNotSound(report.set, violations);
 }
 
-/** The protocol of a sound set. Throws `SetNotSound`; in case of doubt `SetNotProven`, unless `doubtAccepted`. */
+/** The protocol of a valid set. Throws `SetNotSound`, or `SetNotProven` if it is unverified and that is not accepted. */
 export function meaningOf(set: VerifiedSet, doubtAccepted: boolean): Meaning {
   refuseUnsound(set);
   const { protocol } = set.proof;

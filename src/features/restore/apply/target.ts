@@ -58,8 +58,8 @@ export async function usableState(place: Place): Promise<UsableState> {
 }
 
 /**
- * Rejects with `TargetInUse` if the database to replace has connections. `butOurs`: ignores our own ones. Renaming waits until
- * they have ended.
+ * Rejects with `TargetInUse` if the database to replace or its staging database has clients. Ledgerhold's own
+ * connections can be ignored, because a rename waits until they have closed.
  */
 export async function refuseVisitors(
   { server }: Place,
@@ -91,7 +91,7 @@ export interface BesideOptions extends ToolOptions, MarkOptions {
   readonly absent: readonly LeftOut[];
 }
 
-/** Restores beside the database in use, with the same owner. Replaces the database of an interrupted attempt. */
+/** Restores into the staging database, with the old database's owner. Replaces the result of an interrupted attempt. */
 export async function restoreBeside(
   place: Place,
   { beside: found, names: { database, beside } }: Extract<TargetState, { next: 'restore' }>,
@@ -121,7 +121,7 @@ async function commentLeftOut({ server, target }: Place, { database }: OpenedDum
   return [{ what: "the database's comment", why: 'the restore needs the comment for its own notes', make }];
 }
 
-/** Copies the old database's rights and settings to the restored one, and marks it as checked. */
+/** Copies the old database's permissions and settings to the restored one, and marks it as checked. */
 export async function markChecked(place: Place, { database, beside }: TargetNames, options: MarkOptions) {
   await place.server.copyProperties(database, beside);
   const leftOut = await leftOutOf(place, beside);
@@ -171,7 +171,7 @@ export async function leftOutOf({ server }: Place, marked: string): Promise<read
   return parseRestoreMark(found?.comment)?.leftOut ?? [];
 }
 
-/** When this restore last gave one of these marks to a database of a place. ISO 8601, UTC. */
+/** When this plan last wrote one of these marks for the target. ISO 8601, UTC. */
 export async function lastMark(
   { plan, component, server }: Place,
   states: readonly RestoreMark['state'][],

@@ -16,7 +16,7 @@ export interface Undone {
   readonly outcome: 'back' | 'set-aside' | 'dropped' | 'untouched';
   /** The new name of the restored database, which the node may have written to; null if there is none. */
   readonly keptAs: string | null;
-  /** If `untouched`: when an earlier call took the restore back. Absent if nothing shows that there was one. */
+  /** If `untouched`: when an earlier call undid the restore. Absent if nothing shows an earlier undo. */
   readonly takenBackAt?: string;
 }
 
@@ -66,7 +66,7 @@ async function refusePartial(all: readonly Found[]): Promise<void> {
   for (const place of back) since.push((await lastMark(place, ['replaced', 'in-place'])) ?? '');
   for (const { place, state } of all) {
     const wasInPlace = state.next === 'stop' || (state.next === 'restore' && state.beside !== 'leftover');
-    // An interrupted undo has already taken back some of them.
+    // An interrupted undo may have reverted this database already.
     const takenBack = wasInPlace ? await lastMark(place, ['taken-back']) : undefined;
     if (wasInPlace && (takenBack === undefined || since.some((at) => at > takenBack))) {
       throw new PartialUndo(first.component.component, place.target.database);
@@ -78,7 +78,7 @@ async function refusePartial(all: readonly Found[]): Promise<void> {
   }
 }
 
-/** A database of the same restore that this plan lacks: a later plan has continued this one with `--only`. */
+/** Finds a database that the same restore replaced, but that this plan omits: a later plan added it with `--only`. */
 async function alsoReplaced({ plan, component, server }: Place): Promise<string | undefined> {
   const artifacts = plan.components.map(({ artifact }) => artifact.sha256);
   const restore = toPlannedRestore(plan, component).plan;

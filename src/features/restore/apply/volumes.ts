@@ -18,18 +18,23 @@ import { readingOf, readingText } from './reading.ts';
 export interface VolumeDatabase {
   readonly component: string;
   readonly database: string;
-  /** What it has now. */
+  /** The database's current positions. */
   readonly reading: Reading;
-  /** Why that is not what the set has. Undefined if it is. */
+  /** How the positions differ from the set's. Absent if they match. */
   readonly differs?: string;
 }
+
+export const describeVolumeDatabase = ({ component, differs }: VolumeDatabase): string =>
+  differs === undefined
+    ? `${component}: it has the positions of the set`
+    : `${component}: it does not have the positions of the set yet: ${differs}`;
 
 type VolumeComponent = RestorePlan['components'][number] & { readonly target: { readonly kind: 'volume' } };
 
 export const onVolumes = ({ components }: RestorePlan): VolumeComponent[] =>
   components.filter((each): each is VolumeComponent => each.target.kind === 'volume');
 
-/** Reads the databases whose volumes a person makes from snapshots, and compares them with the set. Changes nothing. */
+/** Reads the databases whose volumes a person creates from snapshots, and compares them with the set. Changes nothing. */
 export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
   const set = await soundSet(plan, options);
   const { meaning, proof } = set;
@@ -57,7 +62,7 @@ export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): P
 }
 
 /**
- * Proves that these databases have what the set has, and that nobody uses them yet. Marks them as restored. Rejects with
+ * Verifies that the volumes' databases match the set and have no clients. Marks them as restored. Rejects with
  * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
  */
 export async function proveVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
@@ -77,7 +82,7 @@ export async function proveVolumes(plan: RestorePlan, options: ApplyOptions): Pr
   return databases;
 }
 
-/** For `restore check`. A comment of the database's own stays. */
+/** Writes the mark that `restore check` looks for, unless the database has a comment of its own. */
 async function markInPlace(
   server: DatabaseServer,
   plan: RestorePlan,

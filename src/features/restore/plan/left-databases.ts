@@ -1,5 +1,3 @@
-import type { CliContext } from '../../../cli/command.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
 import { areFromSameRestore } from '../../../core/restore/leftover-databases.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -7,20 +5,20 @@ import { getHoldsPrefix } from '../../../vault/layout.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { getNode, type LoadedConfig } from '../../shared/config.ts';
-import { ownCommand } from '../../shared/own-command.ts';
+import type { BaseContext } from '../../shared/context.ts';
 import { type FoundDatabase, findLeftDatabases } from '../apply/left-databases.ts';
 import { prepareStopped } from './prepare-stopped.ts';
 import { restoreSources } from './sources.ts';
 
-/** With the command that removes it. */
+/** A leftover database, with the command that removes it. */
 export type Removable = FoundDatabase & { readonly remove: string };
 
 /**
- * Databases that restores have left on a node's servers. Asks the servers only if the vault shows an earlier restore or
- * drill. `unasked`: why the servers could not be asked.
+ * Databases that restores have left on a node's servers. Queries the servers only if the vault shows an earlier restore or
+ * drill. `unasked`: why the servers could not be queried.
  */
 export async function leftOnServers(
-  shell: CliContext,
+  ctx: BaseContext,
   loaded: LoadedConfig,
   vault: Vault,
   last: StoredManifest | undefined,
@@ -28,15 +26,14 @@ export async function leftOnServers(
   if (last === undefined || !(await isAnyIn(vault, getHoldsPrefix(last.value.node)))) return { answer: [] };
   return askedOr(async () => {
     const { node } = await prepareStopped(loaded, getNode(loaded.config, last.value.node), vault, last);
-    const environment = omitSecretVariables(shell.env, loaded.config);
     const sources = [...(await restoreSources(loaded, node)).values()];
-    const found = await findLeftDatabases(last.value.node, sources, { environment, vault });
+    const found = await findLeftDatabases(last.value.node, sources, { environment: ctx.childEnv, vault });
     return found.map((each) => {
       const names = found.filter((other) => other === each || areFromSameRestore(other, each));
       return {
         ...each,
         remove: removeCommand(
-          shell,
+          ctx,
           names.map(({ database }) => database),
         ),
       };
@@ -49,10 +46,10 @@ async function isAnyIn(vault: Vault, prefix: string): Promise<boolean> {
   return false;
 }
 
-/** Adds `--` if a name looks like an option. */
-export const removeCommand = (shell: CliContext, databases: readonly string[]): string =>
+/** The `restore remove` command for these databases. Adds `--` if a name looks like an option. */
+export const removeCommand = (ctx: BaseContext, databases: readonly string[]): string =>
   [
-    ownCommand(shell, ['restore', 'remove']),
+    ctx.formatCommand(['restore', 'remove']),
     ...(databases.some((name) => name.startsWith('-')) ? ['--'] : []),
     ...databases.map(quoteShellArg),
   ].join(' ');

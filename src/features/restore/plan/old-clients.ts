@@ -19,7 +19,7 @@ export interface OldClients {
 
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
 
-/** Asks the old instances by the config's `positions`. */
+/** Lists the clients of the instances that a restore replaces. Connects with the config's `positions`. */
 export async function oldClients(
   loaded: LoadedConfig,
   { node }: Pick<PreparedNode, 'node'>,
@@ -53,7 +53,7 @@ const writersOf = ({ clients }: OldClients): DatabaseClient[] => clients.filter(
 
 export const haveWriters = (all: readonly OldClients[]): boolean => all.some((old) => writersOf(old).length > 0);
 
-/** Throws `TargetInUse` if a client may write. Who only reads does no harm: nothing is renamed here. */
+/** Throws `TargetInUse` if a client may write. Read-only clients do no harm, because no database is renamed in RDS. */
 export function refuseWriters(all: readonly OldClients[]): void {
   for (const old of all) {
     const writers = writersOf(old);
@@ -61,7 +61,7 @@ export function refuseWriters(all: readonly OldClients[]): void {
   }
 }
 
-/** One line for each instance without an answer. */
+/** One message for each instance whose clients are unknown. */
 export const unknownClients = (all: readonly OldClients[]): string[] =>
   all.flatMap(({ instance, unknown }) =>
     unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],

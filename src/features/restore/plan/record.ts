@@ -1,4 +1,3 @@
-import type { CliContext } from '../../../cli/command.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { formatSetId, Instant, NetworkName, NodeName } from '../../../core/names.ts';
@@ -16,28 +15,28 @@ import {
   recordRestore,
 } from '../../../vault/restores.ts';
 import { type LoadedConfig, openSigner } from '../../shared/config.ts';
+import type { BaseContext } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
-import { userHere } from './statement.ts';
 
 /**
- * Records in the vault what a plan has put in place or taken back, once. If that fails, only warns: the databases have
- * changed already.
+ * Records in the vault that a plan was applied or undone, unless that is recorded already. Only warns if this fails:
+ * the databases have changed by then.
  */
 export async function keepRestore(
-  { clock, warn }: CliContext,
+  ctx: BaseContext,
   loaded: LoadedConfig,
   vault: Vault,
   plan: RestorePlan,
-  { by = userHere(), ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
+  { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
   try {
     const newest = await newestAbout(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
-    const at = Instant.parse(clock.now().toISOString());
-    await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: userHere(), by });
+    const at = Instant.parse(ctx.clock.now().toISOString());
+    await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: ctx.actor, by });
   } catch (error) {
-    warnUnrecorded(warn, error);
+    warnUnrecorded(ctx, error);
   }
 }
 
@@ -55,12 +54,12 @@ async function newestAbout(
   return undefined;
 }
 
-function warnUnrecorded(warn: CliContext['warn'], error: unknown): void {
+function warnUnrecorded(ctx: BaseContext, error: unknown): void {
   if (!(error instanceof LedgerholdError)) throw error;
-  warn(`the vault has no record of this: ${error.message}. ${error.remedy}`);
+  ctx.report({ type: 'warning', message: `the vault has no record of this: ${error.message}. ${error.remedy}` });
 }
 
-/** A part whose change no other command sees. */
+/** A database that a person changed by hand, so that `restore apply` has not recorded it. */
 interface RecordedPart {
   readonly node: NodeName;
   readonly database: NonNullable<RestoreEntry['databases']>[number];
@@ -68,20 +67,20 @@ interface RecordedPart {
   readonly at: number;
 }
 
-/** Records the servers that a person has restored by their archived logs. */
-export async function keepServers(shell: CliContext, loaded: LoadedConfig, plan: NetworkPlan): Promise<void> {
-  const at = shell.clock.now().getTime();
+/** Records the servers that a person has restored from their archived logs. */
+export async function keepServers(ctx: BaseContext, loaded: LoadedConfig, plan: NetworkPlan): Promise<void> {
+  const at = ctx.clock.now().getTime();
   const restored = plan.parts.flatMap(({ node, component, choice }) =>
     choice.kind === 'time' && choice.set === undefined
       ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
       : [],
   );
-  await recordOnce(shell, loaded, plan, 'restored', restored);
+  await recordOnce(ctx, loaded, plan, 'restored', restored);
 }
 
-/** Records the standbys that have taken over, because they can lack events. */
+/** Records the standbys that have taken over, because they may be missing events. */
 export async function keepFailover(
-  shell: CliContext,
+  ctx: BaseContext,
   loaded: LoadedConfig,
   plan: FailoverPlan,
   promoted: readonly Promoted[],
@@ -89,27 +88,27 @@ export async function keepFailover(
   const setBack = promoted.flatMap(({ node, component, at, has }) =>
     has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
   );
-  await recordOnce(shell, loaded, plan, 'restored', setBack);
+  await recordOnce(ctx, loaded, plan, 'restored', setBack);
 }
 
-/** Records readers that fit with a source that went back. Otherwise their later snapshots would count as undone. */
+/** Records the readers that are consistent with a restored source. Otherwise their later snapshots would count as undone. */
 export async function recordFits(
-  shell: CliContext,
+  ctx: BaseContext,
   loaded: LoadedConfig,
   plan: NetworkPlan | FailoverPlan,
   ids: readonly string[],
 ): Promise<void> {
-  const at = shell.clock.now().getTime();
+  const at = ctx.clock.now().getTime();
   const readers = [...new Set(ids)].map((id) => {
     const [node, component = ''] = id.split('/');
     return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
   });
-  await recordOnce(shell, loaded, plan, 'fits', readers);
+  await recordOnce(ctx, loaded, plan, 'fits', readers);
 }
 
-/** Records each part once for a plan: later plans must know what is undone, also in sets of other nodes. */
+/** Records each part once per plan. Later plans need to know which history was undone, also in other nodes' sets. */
 async function recordOnce(
-  { warn }: CliContext,
+  ctx: BaseContext,
   loaded: LoadedConfig,
   plan: NetworkPlan | FailoverPlan,
   act: 'restored' | 'fits',
@@ -133,13 +132,13 @@ async function recordOnce(
         plan: digest,
         act,
         at: Instant.parse(at.toISOString()),
-        user: userHere(),
-        by: userHere(),
+        user: ctx.actor,
+        by: ctx.actor,
         databases: missing.map(({ database }) => database),
       });
     }
   } catch (error) {
-    warnUnrecorded(warn, error);
+    warnUnrecorded(ctx, error);
   }
 }
 

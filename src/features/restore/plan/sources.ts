@@ -21,6 +21,6 @@ export async function restoreSources(
 
 const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
 
-/** The first address with the user and password of the second one. */
+/** `url` with the user and password of `other`. */
 const asUserOf = (url: string, other: string): string =>
   url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(other)?.[2] ?? ''}@`);

@@ -64,7 +64,7 @@ export async function applyChainPlan(
     );
     if (restored === undefined) throw new TypeError('a restore that neither failed nor ended');
     await rm(work, { recursive: true, force: true });
-    // The client has made itself a key, which could be taken for the node's own.
+    // The client has generated a node key, which could be mistaken for the node's own.
     await rm(join(datadir, CLIENT_COMMANDS[client].nodeKey), { force: true });
     return restored;
   } catch (error) {
@@ -76,7 +76,7 @@ export async function applyChainPlan(
 /** A folder for temporary files, on the disk of the chain: it has room for a batch of blocks. */
 const WORK = '.ledgerhold-restore';
 
-/** A folder that new file systems have. */
+/** New file systems have this folder, so it does not count as content. */
 const NO_CONTENT = ['lost+found'];
 
 /** Empty if there is no folder yet. Rejects with `DatadirNotEmpty` if `folder` is a file. */
@@ -141,7 +141,7 @@ function samePlan(
   return same && end?.number === head.number && end.hash === head.hash;
 }
 
-/** Reports each step when it begins and ends. The first failure ends all. */
+/** Reports each step when it begins and ends. The first failure ends the restore. */
 const showingSteps =
   (tell: (text: string) => void): RestoreAttempt =>
   async (name, work) => {

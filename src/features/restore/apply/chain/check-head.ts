@@ -4,7 +4,7 @@ import type { ChainClient } from './client.ts';
 import { ClientFailed, RestoredChainDiffers } from './errors.ts';
 import { type CallClient, withRunningClient } from './running-client.ts';
 
-/** The newest block of the restored node, and the client's own name. */
+/** The newest block of the restored node, and the version string of its client. */
 export interface RestoredHead extends BlockRef {
   readonly stateRoot: string;
   readonly client: string;

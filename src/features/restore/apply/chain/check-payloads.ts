@@ -6,8 +6,8 @@ import { type ChainClient, initChain } from './client.ts';
 import { withRunningClient } from './running-client.ts';
 
 /**
- * Whether GoQuorum's Tessera is known to have none of these payloads. GoQuorum takes a missing payload for that of
- * other parties, so an import beside an empty Tessera succeeds and builds no private state. False if it cannot be asked.
+ * Whether GoQuorum's Tessera is known to have none of these payloads. GoQuorum assumes that a missing payload belongs
+ * to other parties, so an import with an empty Tessera succeeds and builds no private state. False if the query fails.
  */
 export async function lacksAllPayloads(
   chain: ChainClient,
@@ -17,7 +17,7 @@ export async function lacksAllPayloads(
   const rules = readGenesisRules(genesis);
   // With several private states, an answer is for one tenant only.
   if (chain.client !== 'quorum' || hashes.length === 0 || rules['ismps'] === true) return false;
-  // An empty chain of its own: the node of a Raft chain cannot both reach Tessera and keep Raft's port shut.
+  // Uses a separate, empty chain: a Raft node cannot both reach Tessera and keep Raft's port closed.
   const config = isRaft(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
   const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
   await writeFile(places.genesis, JSON.stringify({ ...readRules(genesis), config }));

@@ -38,7 +38,7 @@ export async function initChain(chain: ChainClient): Promise<void> {
   if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, describeFailure(end));
 }
 
-/** Errors that say nothing about the blocks. */
+/** Errors of the machine, which say nothing about the blocks. */
 export const MACHINE_FAULT = /no space left|cannot allocate|out of memory/i;
 
 /** Rejects with `ImportRefused`, or with `ClientFailed` if the machine is the cause. */
@@ -76,5 +76,5 @@ export function describeFailure({ stderr: said, status, signal }: ProgramEnd): s
   const lines = said.split('\n').filter((line) => line.trim() !== '');
   const complaining = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception)\b/i.test(line));
   const told = (complaining.length > 0 ? complaining : lines).slice(-3).join(' / ');
-  return told === '' ? `it ended with ${signal ?? `status ${status}`}` : told;
+  return told === '' ? `it exited with ${signal ?? `status ${status}`}` : told;
 }

@@ -14,10 +14,10 @@ import { type CallClient, type RunningClient, startClient } from './running-clie
  */
 const MAX_ATTEMPTS = 3;
 
-/** Of other blocks in one call: about 100 empty ones or 500 transfers, well within the 30 s that GoQuorum gives a call. */
+/** The size of a call with several blocks: about 100 empty ones or 500 transfers, well within GoQuorum's 30 s limit. */
 const CALL_BYTES = 64 * 1024;
 
-/** Takes the files of a chain, in order. */
+/** Imports the files of a chain, in order. */
 export interface RunningImport {
   /** `first` is the number of the file's first block. Rejects with `ImportRefused` or `ClientFailed`. */
   importFile(file: string, first: number): Promise<void>;
@@ -45,7 +45,7 @@ export function openRunningImport(chain: ChainClient, last: number, oneByOne: bo
     await writeFile(part, Buffer.concat(blocks), { mode: 0o600 });
     const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
     await importWithRetry(client.call, part, name);
-    // Asking makes it store the checkpoint.
+    // This query makes the client store the checkpoint.
     if (number === checkpoint) await client.call('istanbul_getValidators', toHexQuantity(number));
     if (number === checkpoint || number === last) await close();
   }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { type BlockRef, type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { decodeText } from '../../../../core/decode-text.ts';
 import { formatBytes } from '../../../../core/format-bytes.ts';
+import { formatCount } from '../../../../core/format-count.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
@@ -34,14 +35,14 @@ export interface ChainRestore extends ChainClient {
   readonly vault: Vault;
   /** Without orphaned blocks, in order, from genesis on. */
   readonly records: readonly ChainRecord[];
-  /** Most bytes of blocks in a temporary file, unless a single chain file has more. */
+  /** The most bytes of blocks in a temporary file, unless a single chain file has more. */
   readonly batchBytes?: number;
   /** The vault or the config has a Tessera for this chain. */
   readonly hasTessera: boolean;
   readonly acceptsNoPrivateState: boolean;
 }
 
-/** Does one step. `text` of its result is for people. Undefined: this step or an earlier one failed. */
+/** Runs one step. The result's `text` is for display. Resolves to undefined if this step or an earlier one failed. */
 export type RestoreAttempt = <T>(
   name: string,
   work: () => Promise<{ readonly value: T; readonly text: string }>,
@@ -59,8 +60,8 @@ export interface RestoredChain {
 }
 
 /**
- * Creates an empty chain, imports the files in order, and checks the client's head. The client gets a file only after it was
- * proven. Rejects with a class of `errors.ts`, `ArtifactDamaged`, or the error of a block.
+ * Creates an empty chain, imports the files in order, and checks the client's head. The client gets a file only after
+ * it was verified. Rejects with a class of `errors.ts`, `ArtifactDamaged`, or the error of a block.
  */
 export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): Promise<RestoredChain | undefined> {
   await mkdir(job.work, { recursive: true });
@@ -103,7 +104,7 @@ async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Prom
         running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
       stateRoot = await attempt(`import ${blocks}`, async () => {
         const value = await importBatch(files, job, take);
-        return { value, text: `${files.length} files, ${formatBytes(blockBytes)} of blocks` };
+        return { value, text: `${formatCount(files.length, 'file')}, ${formatBytes(blockBytes)} of blocks` };
       });
     }
     return stateRoot;
@@ -132,7 +133,7 @@ async function prepareImport(job: ChainRestore): Promise<PreparedImport> {
   return { ...prepared, importGenesis };
 }
 
-/** Throws `PrivateStateMissing` unless the client reaches Tessera, or the operator does without. `why`: the evidence. */
+/** Throws `PrivateStateMissing` unless the client reaches Tessera, or the operator accepts that. `why`: the evidence. */
 export function assertTesseraLink(
   {
     client,
@@ -155,7 +156,7 @@ async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): 
   const state = await attempt<PrivateState>('check the private payloads', async () => {
     if (!(await lacksAllPayloads(job, job.genesis, hashes)))
       return { value: 'restored', text: 'imported with Tessera' };
-    const text = `Tessera has the payload of none of ${hashes.length} private transactions`;
+    const text = `Tessera has the payload of none of ${formatCount(hashes.length, 'private transaction')}`;
     if (job.acceptsNoPrivateState) return { value: 'left-out', text };
     throw new PrivateStateMissing(text, job.client);
   });
@@ -234,7 +235,7 @@ async function writeProven(
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
   const key = getChainFileKey(node, file.name);
   await verifyRangeFile(written(), expected, await createKeccak256()).catch((error: unknown) => {
-    // Whatever is wrong in the file, only another copy of it helps.
+    // Any damage in the file has the same remedy: another copy of it.
     throw isDamage(error) && error.name !== 'ArtifactDamaged' ? createChainFileError(key, error.message) : error;
   });
   const { size, sha256 } = lying();

@@ -16,7 +16,7 @@ export interface SoundHistory {
   readonly head: Document<ChainManifest>;
   /** Without orphaned files, in order, from genesis on; at least one. */
   readonly records: readonly ChainRecord[];
-  /** Why it is not proven; empty if it is. */
+  /** Why the history could not be verified; empty if it was. */
   readonly doubts: readonly string[];
 }
 
@@ -62,7 +62,7 @@ export async function hasPayloadSets(vault: Vault, node: string): Promise<boolea
   return (await listVaultNodes(vault)).includes(toPayloadNodeName(node));
 }
 
-/** Throws `SetNotProven` if there is a doubt. */
+/** Throws `SetNotProven` if the history could not be verified. */
 export function refuseDoubt({ head, doubts }: SoundHistory): void {
   if (doubts.length > 0) throw new SetNotProven(formatSetId(head.value.node, head.value.seq), doubts);
 }

@@ -6,7 +6,7 @@ import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.
 import { findHash } from '../../../../vault/chain/replaced-blocks.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 
-/** A node or a history, as far as a comparison needs it. */
+/** The part of a node or a history that a comparison needs. */
 export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
 
 /** `records` are in order, from genesis on. */

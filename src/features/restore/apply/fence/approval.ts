@@ -8,7 +8,7 @@ import { loadTrustedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { refuseNewer, soundSet } from '../apply.ts';
 
-/** The config wants more people for a restore. */
+/** The config requires more people to approve a restore. */
 export const ApprovalMissing = defineError(
   'ApprovalMissing',
   'refused',
@@ -25,7 +25,7 @@ interface Person {
   readonly by: string;
 }
 
-/** Proves the plan's set, and signs that a person approves this very plan. Rejects as `applyPlan` does. */
+/** Verifies the plan's set, and records a signed approval of exactly this plan. Rejects like `applyPlan`. */
 export async function approvePlan(
   plan: RestorePlan,
   { user, by }: Person,

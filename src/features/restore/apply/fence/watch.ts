@@ -10,11 +10,11 @@ import type { Place } from '../target.ts';
 /** Watches the databases that a restore replaces, until `end`. */
 export interface Watch {
   /**
-   * Rejects with `TargetInUse` if a client that may write is there, or was there since the watch began. `unreplaced`: places
-   * whose old database still has its name.
+   * Rejects with `TargetInUse` if a client that may write has connected since the watch began. `unreplaced`: the
+   * targets whose old database still has its name.
    */
   refuse(unreplaced: readonly Place[]): Promise<void>;
-  /** Looks once more, for a program that has found the restored database at once. */
+  /** Polls once more, to notice a program that has connected to the restored database right away. */
   look(): Promise<void>;
   /** Never rejects. */
   end(): Promise<void>;
@@ -37,8 +37,8 @@ interface Watched {
 }
 
 /**
- * Looks every second, with connections of its own. Clients that come and go in between are noticed by the rows that they
- * have changed.
+ * Polls for clients every second, over its own connections. A client that connects and leaves between two polls is
+ * noticed by the rows that it has changed.
  */
 export async function watchWriters(places: readonly Place[], { clock, onWriter }: WatchOptions): Promise<Watch> {
   const servers: DatabaseServer[] = [];
@@ -66,7 +66,7 @@ export async function watchWriters(places: readonly Place[], { clock, onWriter }
         }
       }
     };
-    // A connection takes one question at a time.
+    // A connection runs one query at a time.
     let last = Promise.resolve();
     const lookNext = () => {
       last = last.then(look);
@@ -103,6 +103,6 @@ async function lookUntil(signal: AbortSignal, look: () => Promise<void>): Promis
       await look();
     }
   } catch {
-    // The watch has ended, or the server failed: then the next `refuse` fails too.
+    // The watch has ended, or the server has failed. In that case the next check for writers rejects too.
   }
 }

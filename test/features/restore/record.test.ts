@@ -2,13 +2,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { keepRestore } from '../../../src/features/restore/plan/record.ts';
-import { loadConfig } from '../../../src/features/shared/config.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';
+import { loadTestContext } from '../../support/context.ts';
 
 let folder = '';
 
@@ -25,19 +24,13 @@ afterEach(() => rm(folder, { recursive: true }));
 
 /** Runs commands, each `<act> <set> <component>`. Resolves to those that the vault has an entry for. */
 async function recorded(commands: readonly string[]): Promise<string[]> {
-  const shell = {
-    cwd: folder,
-    env: {},
-    flags: { config: 'ledgerhold.yaml' },
-    clock: { now: () => new Date('2026-11-02T00:00:00Z') },
-  } as unknown as CliContext;
-  const loaded = await loadConfig(shell);
+  const ctx = await loadTestContext({ cwd: folder, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
   const vault = createFolderVault(join(folder, 'vault'));
   for (const command of commands) {
     const [act, set, component = ''] = command.split(' ');
     const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;
     const databases = [{ component, database: component, keptAs: null }];
-    await keepRestore(shell, loaded, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
+    await keepRestore(ctx, ctx, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
   }
   const entries = await Array.fromAsync(readRestoresNewestFirst(vault, 'bank'));
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);

@@ -1,0 +1,33 @@
+import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
+import type { NodePreviewed, NodeRestored } from '../../../features/restore/apply/targets/results.ts';
+import { formatTable } from '../../../features/shared/format.ts';
+import { renderPreviewTitle } from './apply.ts';
+import { commands, list } from './steps.ts';
+
+const FENCE_TITLES: Readonly<Record<FenceEvidence['state'], string>> = {
+  fenced: 'The old node cannot act with its keys any more:',
+  active: 'Another node can still act with the same keys. `restore apply` refuses until it is stopped:',
+  unproved: 'Nothing proves that the old node is stopped, so `restore apply` needs --fenced:',
+};
+
+export const renderNodePreview = ({ plan, fence }: NodePreviewed): string[] => [
+  renderPreviewTitle(plan),
+  ...plan.components.flatMap(({ component, target }) =>
+    target.kind === 'node' ? [`  ${component}: to be put into the node that runs at ${target.at}`] : [],
+  ),
+  ...list(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
+];
+
+export const renderRestoredNode = ({ status, plan, components, fence, statement }: NodeRestored): string[] => [
+  `${plan.node} is restored from ${plan.set}${status === 'incomplete' ? ', BUT SOMETHING IS MISSING' : ''}.`,
+  ...components.flatMap(({ component, at, result }) => [
+    `  ${component}, into the node at ${at}:`,
+    ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
+  ]),
+  ...list('Only the new node may send:', [
+    ...fence.seen,
+    ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
+  ]),
+  ...list('And afterwards:', plan.after),
+  ...commands('Then:', plan.deployment.start),
+];

@@ -1,0 +1,33 @@
+import type { RestoreStep } from '../../../features/restore/apply/apply.ts';
+import type { RestoreProgress } from '../../../features/restore/apply/targets/target.ts';
+import type { CliContext } from '../../command.ts';
+
+const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
+  checked: 'restored under a temporary name, and matches the capture',
+  'found-checked': 'found restored and checked by an earlier attempt',
+  'found-in-place': 'found in place',
+  'in-place': 'in place',
+};
+
+/** Shows the progress of a restore, one task for each component. */
+export async function openRestoreProgress(cli: CliContext, components: readonly string[]): Promise<RestoreProgress> {
+  const view = await cli.progress(components);
+  const startedAt = new Map<string, number>();
+  const begin = (component: string) => {
+    if (startedAt.has(component)) return;
+    startedAt.set(component, performance.now());
+    view.begin(component);
+  };
+  return {
+    onStep: (step) => {
+      const { component } = step;
+      begin(component);
+      if (step.kind === 'in-place') return view.end(component, STEP_TEXTS[step.kind]);
+      const seconds = (performance.now() - (startedAt.get(component) ?? 0)) / 1000;
+      const { bytes = 0, of = 0 } = 'bytes' in step ? step : {};
+      const message = step.kind === 'restoring' ? {} : { message: STEP_TEXTS[step.kind] };
+      view.update(component, { bytes, of, ...message }, seconds > 0.5 && bytes > 0 ? bytes / seconds : undefined);
+    },
+    close: () => view.close(),
+  };
+}

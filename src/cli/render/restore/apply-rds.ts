@@ -1,0 +1,80 @@
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import type { CopyStep } from '../../../core/restore/rds.ts';
+import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/apply/targets/results.ts';
+import { unknownClients } from '../../../features/restore/plan/old-clients.ts';
+import { renderDatabasesPreview, renderRestoredDatabases, undoneText } from './apply.ts';
+import { commands, list } from './steps.ts';
+
+const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
+  restore: 'will be created',
+  'add-instance': 'exists, and will get an instance',
+  wait: 'is being created',
+  done: 'is available',
+  taken: 'belongs to something else',
+  failed: 'has failed',
+};
+
+export const renderRdsPreview = ({ plan, copies, old, databases }: RdsPreviewed): string[] => [
+  findEarliestRestorePoint(plan) === undefined
+    ? `${plan.set} is valid, and its snapshots have not changed since the seal. Nothing was changed.`
+    : 'The transaction logs reach the planned times. Nothing was changed.',
+  ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STEP_TEXTS[step.next]}`),
+  ...old.flatMap(({ instance, clients }) => clients.map(({ text }) => `  the old ${instance} is in use by ${text}`)),
+  ...unknownClients(old).map((line) => `  ${line}`),
+  ...(databases.length === 0 ? [] : renderDatabasesPreview({ plan, databases })),
+];
+
+const DEPLOY = 'After you have changed the config, deploy it: npx cdk deploy --all';
+
+const DEPLOY_LINES: Readonly<Record<RdsRestored['deploy'], readonly string[]>> = {
+  none: [],
+  'same-region': [DEPLOY],
+  'other-region': [
+    'Deploy the changed config. If this Region has no stack yet, follow steps 5 and 6 of docs/region-lost.md: `cdk deploy` alone would create an empty vault.',
+  ],
+};
+
+export function renderRestoredRds(result: RdsRestored): string[] {
+  const { status, plan, copies, unasked, databases, isRecorded, undoCommand, removeCommand } = result;
+  const { node, set, deployment, loses, after, partOf } = plan;
+  const to = findEarliestRestorePoint(plan);
+  const checkLines =
+    unasked.length === 0
+      ? ['The restored databases satisfy the ledger’s consistency rules.']
+      : [
+          `NOT CHECKED: the positions of ${unasked.join(', ')} are unknown. Before you switch the node, give \`positions\` in`,
+          'the config, and run this again from inside the network: it finds the restored databases and reads them.',
+        ];
+  return [
+    `${node} is restored ${to === undefined ? `from ${set}` : `to ${to}`}, beside the old instances, which have not changed.`,
+    ...checkLines,
+    ...list(
+      'Switch the node to these endpoints, and name their databases in the config:',
+      copies.map(({ component, identifier, old, endpoint: { host, port } }) => {
+        return `${component}: ${host}:${port} (${identifier}, in place of ${old})`;
+      }),
+    ),
+    isRecorded ? 'Backups of the old ones are refused.' : 'Nothing refuses backups of the old ones: keep them stopped.',
+    ...DEPLOY_LINES[result.deploy],
+    ...list('Settings that did not come back:', result.dropped),
+    ...list('It loses:', loses),
+    ...(partOf === undefined
+      ? [...commands('Then start it:', deployment.start), ...list('And afterwards:', after)]
+      : ['', `Do not start it yet. First restore the other nodes of ${partOf}, and run its \`restore check\`.`]),
+    ...(isRecorded ? ['', 'To go back to the old instances, stop the node and run:', `  ${undoCommand}`] : []),
+    ...(databases.length === 0 ? [] : renderRestoredDatabases({ status, plan, databases, removeCommand })),
+  ];
+}
+
+export const renderUndoneRds = ({ plan, copies, databases, isDeployed }: RdsUndone): string[] => [
+  `The restore of ${plan.node} is undone. Nothing in RDS has changed.`,
+  ...list(
+    'Switch the node back to these, and name them in the config:',
+    copies.map(({ component, identifier, old }) => `${component}: ${old}, in place of ${identifier}`),
+  ),
+  `Backups of the restored ones are refused; delete them when you no longer need them.${isDeployed ? ` ${DEPLOY}` : ''}`,
+  ...(databases.length === 0 ? [] : undoneText(plan, databases, [])),
+  ...(plan.partOf === undefined
+    ? []
+    : [`Undo every other restore of ${plan.partOf} before you start it, or the network forks.`]),
+];

@@ -1,0 +1,7 @@
+import type { ExtractResult } from '../../../features/restore/extract.ts';
+import { formatBytes } from '../../../features/shared/format.ts';
+
+export const renderExtracted = ({ set, component, file, bytes, content, unpacked, steps }: ExtractResult): string[] => [
+  `${unpacked ? 'Unpacked' : 'Wrote'} ${component} of ${set} to ${file}: ${formatBytes(bytes)}, ${content}.`,
+  ...(steps ?? ['It is no longer encrypted, and may contain private keys: keep it only where its node needs it.']),
+];

@@ -1,0 +1,152 @@
+import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
+import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { readTesseraLink } from '../../../../protocols/ethereum/restore/private-state.ts';
+import { listStartSteps } from '../../../../protocols/ethereum/restore/start-steps.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import type { VaultContext } from '../../../shared/context.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { openPlanVault, openVault, parseVaultLocation } from '../../../shared/vaults.ts';
+import { genesisMeant } from '../../settings.ts';
+import { findChainConfig, findConflict, type Survey, surveyNodes } from '../../survey.ts';
+import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from '../chain/apply.ts';
+import { RestoreConflict } from '../chain/errors.ts';
+import { readGenesis } from '../chain/restore.ts';
+import { hasPayloadSets } from '../chain/sound-history.ts';
+import type { ChainPreviewed, ChainRestored } from './results.ts';
+import type { ApplyRequest, RestoreTarget } from './target.ts';
+
+interface ChainJob {
+  readonly ctx: VaultContext;
+  readonly plan: ChainRestorePlan;
+  readonly request: ApplyRequest;
+}
+
+/** Imports a plan's blocks into a new data directory, with the installed client. */
+export const chainTarget: RestoreTarget<ChainJob> = {
+  preview: previewChain,
+  apply: applyChain,
+  undo: { whyNot: 'a chain is restored into a new folder, so there is nothing to undo', remedy: 'Remove its folder.' },
+};
+
+export function requireDatadir({ chain }: ApplyRequest): string {
+  if (chain?.datadir !== undefined) return chain.datadir;
+  throw new UsageError(
+    'the plan restores a chain, and needs a folder for it',
+    'Name a new data directory: --to FOLDER.',
+  );
+}
+
+async function previewChain(job: ChainJob): Promise<ChainPreviewed> {
+  const { options, survivors } = await checkChain(job);
+  return { kind: 'chain-previewed', status: 'previewed', plan: job.plan, datadir: options.places.datadir, survivors };
+}
+
+async function applyChain(job: ChainJob): Promise<ChainRestored> {
+  const { ctx, plan } = job;
+  const { client } = plan;
+  const { options, checked, genesis, survivors, conflicts } = await checkChain(job);
+  const { places } = options;
+  for (const { state, text } of survivors) {
+    if (state !== 'same' && state !== 'unknown') ctx.report({ type: 'progress', message: text });
+  }
+  const { head, privateState } = await applyChainPlan(plan, checked, options);
+  // Also if this node has no private state: Raft's steps import into every node, and others may be parties.
+  const needsTessera = privateState !== 'none' && readTesseraLink(client, plan.args, {}) === 'unset';
+  return {
+    kind: 'chain-restored',
+    status: 'restored',
+    plan,
+    datadir: places.datadir,
+    head,
+    privateState,
+    survivors,
+    conflicts,
+    after: CLIENT_COMMANDS[client].after,
+    start: listStartSteps({ client, places, needsTessera, genesis, head: head.number, survivors }),
+  };
+}
+
+/** Runs the checks that a dry run and a restore share. Rejects with `RestoreConflict`, or like `checkChainPlan`. */
+async function checkChain(job: ChainJob) {
+  const { ctx, plan, request } = job;
+  const loaded = ctx.findConfig();
+  const options = await openChainOptions(job, loaded);
+  const checked = await checkChainPlan(plan, options);
+  const genesis = await readGenesis(options.places.genesis);
+  const now = await surveyNodes(ctx, loaded, { ...plan, ...options, records: checked.records }, genesis);
+  const { survivors, conflicts } = updateSurvey(plan, now, checked.newest, request.chain?.genesis !== undefined);
+  const accepted = request.chain?.accept ?? [];
+  const refused = conflicts.filter(({ hazard }) => !accepted.includes(hazard));
+  if (refused.length > 0) throw new RestoreConflict(refused);
+  return { options, checked, genesis, survivors, conflicts };
+}
+
+async function openChainOptions(job: ChainJob, loaded: LoadedConfig | undefined): Promise<ChainApplyOptions> {
+  const { ctx, plan, request } = job;
+  const { binary = plan.binary ?? 'geth', accept = [] } = request.chain ?? {};
+  const datadir = ctx.resolvePath(requireDatadir(request));
+  const genesis = chooseGenesis(job, loaded);
+  const vault =
+    loaded === undefined
+      ? await openVault(parseVaultLocation(plan.vault, ctx.resolvePath('.')), (path) => path)
+      : await openPlanVault(ctx, loaded, plan);
+  const config = findChainConfig(loaded, plan);
+  return {
+    vault,
+    publicKeys: await ctx.readTrustedKeys(),
+    places: { datadir, binary, genesis, args: plan.args },
+    environment: ctx.childEnv,
+    hasTessera:
+      plan.client === 'quorum' && (config?.components !== undefined || (await hasPayloadSets(vault, plan.node))),
+    acceptsNoPrivateState: accept.includes('no-private-state'),
+    signal: ctx.signal,
+    onStep: (message) => ctx.report({ type: 'progress', message }),
+  };
+}
+
+/** The path of the network's own genesis. Throws `UsageError` if it is unknown. */
+function chooseGenesis({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | undefined): string {
+  if (request.chain?.genesis !== undefined) return ctx.resolvePath(request.chain.genesis);
+  if (plan.networkGenesis !== undefined) return plan.networkGenesis;
+  // A plan without `start` may name only the copy that was changed for the import.
+  const isForImport = plan.start === undefined && plan.hazards.some((each) => each.includes('is only for the import'));
+  if (!isForImport) return genesisMeant({ genesis: plan.genesis });
+  const configured = findChainConfig(loaded, plan)?.restore?.genesis;
+  return genesisMeant({ genesis: configured === undefined ? undefined : loaded?.path(configured) });
+}
+
+/**
+ * Updates the plan's survey with the nodes that answer now. A node that has become unreachable may still come back, so
+ * it keeps its planned state. `newest` is the vault's newest block.
+ */
+function updateSurvey(plan: ChainRestorePlan, now: Survey, newest: number, hasOtherGenesis: boolean): Survey {
+  const planned = plan.survivors ?? [];
+  const isReachable = (name: string) => now.survivors.some((each) => each.name === name && each.state !== 'unknown');
+  // Nodes that have split after the backup each look merely ahead of it. Only both together show the split.
+  const isRivalUnreachable = planned.some(
+    ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isReachable(name),
+  );
+  const current = now.survivors.filter(({ name, state }) => {
+    const before = planned.find((each) => each.name === name)?.state;
+    if (state === 'unknown') return before === undefined;
+    return !(state === 'ahead' && before === 'other-branch' && isRivalUnreachable);
+  });
+  const remembered = planned.filter(({ name }) => !current.some((each) => each.name === name));
+  const survivors = [...current, ...remembered];
+  const rules = hasOtherGenesis ? [] : (plan.conflicts ?? []).filter(({ hazard }) => hazard === 'other-rules');
+  const conflicts = [...now.conflicts, ...remembered.flatMap(findConflict), ...rules];
+  if (newest <= plan.head.number) return { survivors, conflicts };
+  const text = `the vault is at block ${newest}, ${newest - plan.head.number} ahead of the plan`;
+  survivors.push({ name: 'the vault', kind: 'copy', state: 'ahead', head: newest, text });
+  // Without a config no node was asked, and the network may well be running.
+  const isOnlyCopy =
+    now.survivors.length > 0 && !now.survivors.some(({ state, head = 0 }) => state === 'ahead' && head >= newest);
+  if (isOnlyCopy) {
+    conflicts.push({
+      hazard: 'newer-copy',
+      why: `${text}, and no node that answers has these blocks`,
+      remedy: 'Make a new plan.',
+    });
+  }
+  return { survivors, conflicts };
+}

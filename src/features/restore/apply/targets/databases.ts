@@ -1,0 +1,99 @@
+import { holding } from '../../../backup/holding.ts';
+import { askedOr } from '../../../backup/in-progress.ts';
+import { endUndoneRestore } from '../../plan/guard/markers.ts';
+import { recordRestoreMoves } from '../../plan/guard/moves.ts';
+import { forksAfterUndo } from '../../plan/other-nodes.ts';
+import { keepRestore } from '../../plan/record.ts';
+import { applyPlan } from '../apply.ts';
+import { type LeftByPlan, leftByPlan } from '../left-by-plan.ts';
+import { previewPlan } from '../preview.ts';
+import { undoPlan } from '../undo.ts';
+import {
+  createWarningCallbacks,
+  formatUndoCommand,
+  getPreviewStatus,
+  getRestoreStatus,
+  listDumpComponents,
+  toRestoredDumps,
+  toRestoredRecords,
+  toUndoneRecords,
+} from './dumps.ts';
+import type { DatabasesPreviewed, DatabasesRestored, DatabasesUndone } from './results.ts';
+import type { SetJob } from './set-job.ts';
+import type { RestoreTarget } from './target.ts';
+
+/** Restores dumps into staging databases on the node's servers, and then swaps the names. */
+export const databasesTarget: RestoreTarget<SetJob> = {
+  preview: previewDatabases,
+  apply: applyDatabases,
+  undo: undoDatabases,
+};
+
+async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
+  const { plan, options } = job;
+  const databases = await previewPlan(plan, options);
+  // If everything is in place, the node may already be running again.
+  if (databases.some(({ state }) => state.next !== 'nothing')) await options.refuseMisfits?.();
+  return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
+}
+
+async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
+  const { ctx, plan, options } = job;
+  const progress = await job.request.openProgress?.(listDumpComponents(plan));
+  try {
+    const databases = await holding(ctx, options.vault, plan, 'restore', () =>
+      applyPlan(plan, { ...options, ...createWarningCallbacks(ctx), ...(progress && { onStep: progress.onStep }) }),
+    );
+    await keepRestore(ctx, ctx, options.vault, plan, {
+      act: 'restored',
+      by: options.fencedBy,
+      databases: toRestoredRecords(databases),
+    });
+    await recordRestoreMoves(job.guard, plan, job.prepared);
+    const status = getRestoreStatus(databases);
+    return { kind: 'databases-restored', status, plan, ...toRestoredDumps(job, databases) };
+  } catch (error) {
+    // Progress bars would draw over the warnings.
+    await progress?.close();
+    await reportPartialRestore(job);
+    throw error;
+  } finally {
+    await progress?.close();
+  }
+}
+
+const PARTIAL_STATES: Readonly<Record<LeftByPlan['state'], string>> = {
+  part: 'half restored, beside the one in use',
+  whole: 'restored, beside the one in use',
+  'in-place': 'in place',
+};
+
+/** Warns of the databases that a failed restore has left. Reports nothing if the server does not answer. */
+async function reportPartialRestore(job: SetJob): Promise<void> {
+  const { answer: leftovers } = await askedOr(() => leftByPlan(job.plan, job.options), []);
+  if (leftovers.length === 0) return;
+  const messages = [
+    ...leftovers.map(
+      ({ component, database, state }) => `${component}: database ${database} is ${PARTIAL_STATES[state]}`,
+    ),
+    `apply the same plan again to continue, or undo it: ${formatUndoCommand(job)}`,
+  ];
+  for (const message of messages) job.ctx.report({ type: 'warning', message });
+}
+
+async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Promise<DatabasesUndone> {
+  const databases = await undoPlan(plan, options);
+  const hasChanged = databases.some(({ outcome }) => outcome !== 'untouched');
+  if (hasChanged) {
+    await keepRestore(ctx, ctx, options.vault, plan, {
+      act: 'undone',
+      databases: toUndoneRecords(plan, databases),
+      by: options.fencedBy,
+    });
+  }
+  await endUndoneRestore(guard, plan, request.planFile);
+  // Without an old database or an earlier undo, nothing shows whether the plan was ever applied.
+  const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);
+  const forks = isUndone ? await forksAfterUndo(ctx, ctx, plan) : [];
+  return { kind: 'databases-undone', status: isUndone ? 'undone' : 'not-undone', plan, databases, forks };
+}

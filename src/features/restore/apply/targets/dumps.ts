@@ -1,0 +1,62 @@
+import { isMissingRequiredObject } from '../../../../core/restore/left-out.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
+import type { BaseContext } from '../../../shared/context.ts';
+import { removeCommand } from '../../plan/left-databases.ts';
+import type { Applied, ApplyOptions } from '../apply.ts';
+import type { Preview } from '../preview.ts';
+import type { Undone } from '../undo.ts';
+import type { PreviewStatus, RestoredDumps, RestoreStatus } from './results.ts';
+import type { SetJob } from './set-job.ts';
+
+/** The components that a plan restores from dumps. */
+export const listDumpComponents = ({ components }: RestorePlan): string[] =>
+  components.filter(({ target }) => target.kind === 'database').map(({ component }) => component);
+
+export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptions, 'onDoubt' | 'onWriter'> => ({
+  onDoubt: (component, { what, why }) =>
+    report({ type: 'warning', message: `the restore of ${component} could fail: ${what}: ${why}` }),
+  onWriter: (database, client) =>
+    report({ type: 'warning', message: `the node is not stopped: ${database} is in use by ${client}` }),
+});
+
+/** Connected clients only block a dry run that claims the node is stopped. Without that claim, the node may still run. */
+export function getPreviewStatus(
+  { statement }: SetJob,
+  previews: readonly Preview[],
+  hasOtherWriters = false,
+): PreviewStatus {
+  const isInUse = hasOtherWriters || previews.some(({ visitors }) => visitors.length > 0);
+  if (statement !== undefined && isInUse) return 'blocked';
+  return previews.some(({ doubts }) => doubts.length > 0) ? 'uncertain' : 'previewed';
+}
+
+export const getRestoreStatus = (databases: readonly Applied[]): RestoreStatus =>
+  databases.some(({ leftOut }) => isMissingRequiredObject(leftOut)) ? 'incomplete' : 'restored';
+
+/** Adds the commands that undo the restore and that remove the old databases. */
+export function toRestoredDumps(job: SetJob, databases: readonly Applied[]): RestoredDumps {
+  const retained = databases.flatMap(({ keptAs }) => keptAs ?? []);
+  return {
+    databases,
+    undoCommand: formatUndoCommand(job),
+    removeCommand: retained.length === 0 ? undefined : removeCommand(job.ctx, retained),
+  };
+}
+
+export function formatUndoCommand({ ctx, request }: SetJob): string {
+  const { publicKey = [] } = ctx.access;
+  return ctx.formatCommand(['restore', 'apply', quoteShellPath(request.planFile), '--fenced', '--undo'], { publicKey });
+}
+
+/** The databases for the vault's record of a restore. */
+export const toRestoredRecords = (databases: readonly Applied[]) =>
+  databases.map(({ component, database, keptAs }) => ({ component, database, keptAs }));
+
+/** The databases for the vault's record of an undo. */
+export const toUndoneRecords = (plan: RestorePlan, databases: readonly Undone[]) =>
+  databases.map(({ component, keptAs }) => ({
+    component,
+    database: getDatabaseNames(plan).get(component) ?? component,
+    keptAs,
+  }));

@@ -1,0 +1,118 @@
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { OldNode, Takeover } from '../../../../core/restore/takeover.ts';
+import { VaultUnavailable } from '../../../../core/vault.ts';
+import type { NodePorts } from '../../../../protocols/fetched.ts';
+import type { SetNode } from '../../../../protocols/node-schema.ts';
+import { getSetLedger, listFetchedComponents } from '../../../../protocols/registry.ts';
+import { recordTakeover } from '../../../../vault/takeovers.ts';
+import { GATE, whileHalted } from '../../../backup/capture/halts.ts';
+import { haltPorts, startStoppedFirst } from '../../../backup/halts.ts';
+import { holding } from '../../../backup/holding.ts';
+import { createNodePorts } from '../../../shared/ledger-ports.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { isIncomplete, preflightPlan, provePlan, putBackPlan, type RunningNodeOptions } from '../running-node.ts';
+import type { NodePreviewed, NodeRestored } from './results.ts';
+import type { SetJob } from './set-job.ts';
+import type { RestoreTarget } from './target.ts';
+
+/** Restores a set into a running node, such as private keys into its wallet. */
+export const nodeTarget: RestoreTarget<SetJob> = {
+  preview: previewNode,
+  apply: applyNode,
+  undo: {
+    whyNot: 'a restore into a running node cannot be undone',
+    remedy: 'Stop the node that has the keys; a new one begins without them.',
+  },
+};
+
+async function previewNode(job: SetJob): Promise<NodePreviewed> {
+  const { plan } = job;
+  const { options, warnings, warn } = prepareRunningNode(job);
+  const { evidence: fence } = await provePlan(plan, options);
+  const status = fence.state === 'active' ? 'blocked' : 'previewed';
+  if (status === 'previewed' && !(await preflightPlan(plan, options))) {
+    warn('without --identity, the node’s blocks and wallet are not compared with the set');
+  }
+  return { kind: 'node-previewed', status, plan, fence, warnings };
+}
+
+async function applyNode(job: SetJob): Promise<NodeRestored> {
+  const { ctx, plan, statement } = job;
+  const { node } = job.prepared;
+  const { options, ports, warnings } = prepareRunningNode(job);
+  const gate = getSetLedger(node.protocol).gate?.(node);
+  // A killed restore may have left the gate closed.
+  if (gate !== undefined)
+    await startStoppedFirst(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
+  const withGateClosed = async <T>(work: () => Promise<T>): Promise<T> => {
+    if (gate === undefined) return await work();
+    const halted = { node: node.name, component: GATE };
+    return (await whileHalted(halted, gate, haltPorts(ctx, ctx.clock), ctx.signal, work)).value;
+  };
+  const putBack = async (component: string, bytes: Uint8Array) => {
+    const restore = findFetchedComponent(node, component)?.restoreIntoNode;
+    if (restore !== undefined) return await withGateClosed(() => restore(bytes, ports));
+    throw new UsageError(
+      `the node in the config does not accept ${component}, which the plan restores`,
+      'Make a new plan.',
+    );
+  };
+  const record = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
+  const { taken: components, fence } = await holding(ctx, options.vault, plan, 'restore', () =>
+    putBackPlan(plan, { ...options, putBack, record, ...(statement && { statement }) }),
+  );
+  const status = isIncomplete(components) ? 'incomplete' : 'restored';
+  return { kind: 'node-restored', status, plan, components, fence, statement, warnings };
+}
+
+/** Builds the checks that a dry run and a restore share. `warnings` collects what `warn` and the preflight report. */
+function prepareRunningNode({ ctx, plan, prepared: { node }, options }: SetJob) {
+  assertSameAddress(plan, node);
+  const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
+  const warnings: string[] = [];
+  const warn = (message: string) => {
+    warnings.push(message);
+    ctx.report({ type: 'warning', message });
+  };
+  const preflight = async (component: string, bytes: Uint8Array) => {
+    for (const message of (await findFetchedComponent(node, component)?.preflight?.(bytes, ports)) ?? []) warn(message);
+  };
+  const fence = createFence(node, ports, (message) => ctx.report({ type: 'warning', message }));
+  return { options: { ...options, preflight, ...(fence && { fence }) }, ports, warnings, warn };
+}
+
+const findFetchedComponent = (node: SetNode, component: string) =>
+  listFetchedComponents(node).find((each) => each.component === component);
+
+/** The takeover record names the plan's address, so the keys must not go to another one. */
+function assertSameAddress({ components }: RestorePlan, node: SetNode): void {
+  for (const { component, target } of components) {
+    const at = findFetchedComponent(node, component)?.source.at;
+    if (target.kind !== 'node' || at === undefined || at === target.at) continue;
+    throw new UsageError(
+      `the plan is for the node at ${target.at}, and the config has ${at}`,
+      'Make a new plan, or correct the config.',
+    );
+  }
+}
+
+/** Undefined for a ledger that relies on a person's confirmation alone. */
+function createFence(node: SetNode, ports: NodePorts, warn: (message: string) => void): RunningNodeOptions['fence'] {
+  const fence = getSetLedger(node.protocol).fence;
+  if (fence === undefined) return undefined;
+  const hold = async (old: OldNode) => {
+    const message = await fence.pauseNewNode(node, old, ports);
+    if (message !== undefined) warn(message);
+  };
+  return { look: (old) => fence.inspect(node, old, ports), hold };
+}
+
+/** Only warns if this user may not write to the vault: the restore's result has the same evidence. */
+async function tryRecordTakeover({ ctx, options }: SetJob, takeover: Omit<Takeover, 'format' | 'n'>): Promise<void> {
+  try {
+    await recordTakeover(options.vault, takeover);
+  } catch (error) {
+    if (!(error instanceof VaultUnavailable)) throw error;
+    ctx.report({ type: 'warning', message: `the vault does not say which node may send now: ${error.message}` });
+  }
+}

@@ -1,0 +1,86 @@
+import { Instant } from '../../../../core/names.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
+import { computePlanDigest, recordRestore } from '../../../../vault/restores.ts';
+import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import { openSigner } from '../../../shared/config.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { endUndoneRestore } from '../../plan/guard/markers.ts';
+import { copiesFor } from '../../plan/rds.ts';
+import { FenceMissing, PlanOutdated } from '../errors.ts';
+import { rdsTargets } from '../snapshots.ts';
+import { undoPlan } from '../undo.ts';
+import { listDumpComponents, toUndoneRecords } from './dumps.ts';
+import type { RdsUndone } from './results.ts';
+import type { SetJob } from './set-job.ts';
+
+/**
+ * Records that the node goes back to its old instances, so that backups accept those again and refuse the restored
+ * ones. Undoes the plan's dumps, and changes nothing in RDS.
+ */
+export async function undoRds({ ctx, plan, request, options, guard }: SetJob): Promise<RdsUndone> {
+  const { vault, fencedBy } = options;
+  const rds = await copiesFor(plan);
+  const digest = computePlanDigest(plan);
+  const log = await readRestoreLog(vault, plan.node);
+  const ownEntries = log.filter((entry) => entry.plan === digest);
+  const applied = ownEntries.findLast(({ act }) => act === 'restored' || act === 'undone');
+  if (applied === undefined) {
+    await endUndoneRestore(guard, plan, request.planFile);
+    throw createNothingToUndoError(plan);
+  }
+  if (fencedBy === undefined) throw new FenceMissing(plan.node);
+  const copies = listReplacements(plan, ownEntries);
+  assertNoLaterRestore(plan, log, applied);
+  for (const { kind, old } of copies) {
+    if ((await rds.find({ beside: old, snapshot: { kind } })) !== undefined) continue;
+    throw new PlanOutdated(`RDS has no ${old} to go back to`, 'Keep the restored databases, or restore another set.');
+  }
+  const databases = listDumpComponents(plan).length > 0 ? await undoPlan(plan, options) : [];
+  if (applied.act === 'restored') {
+    await recordRestore(vault, await openSigner(ctx), plan, {
+      act: 'undone',
+      at: Instant.parse(ctx.clock.now().toISOString()),
+      user: ctx.actor,
+      by: fencedBy,
+      databases: [
+        ...copies.map(({ component, identifier, old }) => ({ component, database: old, keptAs: identifier })),
+        ...toUndoneRecords(plan, databases),
+      ],
+    });
+  }
+  await endUndoneRestore(guard, plan, request.planFile);
+  return { kind: 'rds-undone', status: 'undone', plan, copies, databases, isDeployed: ctx.config.aws !== undefined };
+}
+
+/** Each restored instance with the one that it replaced, which after an earlier restore is not the snapshot's source. */
+function listReplacements(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
+  const moves = ownEntries.findLast(({ act }) => act === 'moved')?.sources ?? [];
+  return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
+    const inUse = moves.find((move) => move.component === component)?.replaces[0];
+    const old = /^rds:\w+:(.+)$/.exec(inUse ?? '')?.[1] ?? log?.source ?? snapshot.source;
+    return { component, kind: snapshot.kind, identifier: beside, old };
+  });
+}
+
+/** Throws `PlanOutdated` if one of the plan's RDS components was restored after `applied`, and that was not undone. */
+function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], applied: RestoreEntry): void {
+  const components = new Set(rdsTargets(plan).map(([component]) => component));
+  const restores = log.filter(
+    ({ databases }) => databases?.some(({ component }) => components.has(component)) === true,
+  );
+  const later = restores.findLast(({ act, n, plan: other }) => {
+    const isUndone = restores.some((each) => each.act === 'undone' && each.plan === other && each.n > n);
+    return act === 'restored' && n > applied.n && !isUndone;
+  });
+  if (later === undefined) return;
+  throw new PlanOutdated(`another plan restored ${plan.node} after it, at ${later.at}`, 'Undo that plan first.');
+}
+
+function createNothingToUndoError(plan: RestorePlan): UsageError {
+  const created = new Set(rdsTargets(plan).map(([, { beside }]) => beside));
+  return new UsageError(
+    'the vault has no record that this plan was applied, and the old instances have not changed: there is nothing to undo',
+    `Go on using the old endpoints, and delete what was made: ${[...created].join(', ')}.`,
+  );
+}

@@ -1,0 +1,114 @@
+import type { ChainRestorePlan, Conflict, Survivor } from '../../../../core/restore/chain-plan.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { FenceEvidence, Statement } from '../../../../core/restore/takeover.ts';
+import type { OldClients } from '../../plan/old-clients.ts';
+import type { Applied } from '../apply.ts';
+import type { RestoredChain } from '../chain/restore.ts';
+import type { Preview } from '../preview.ts';
+import type { PutBack } from '../running-node.ts';
+import type { CopyPreview, RestoredCopy, SnapshotsRestored } from '../snapshots.ts';
+import type { Undone } from '../undo.ts';
+import type { VolumeDatabase } from '../volumes.ts';
+
+/** `blocked`: the old node is still active, so the restore would be refused. `uncertain`: the restore could fail. */
+export type PreviewStatus = 'previewed' | 'blocked' | 'uncertain';
+
+/** `incomplete`: a person must still add something that the node needs. */
+export type RestoreStatus = 'restored' | 'incomplete';
+
+export type ApplyResult =
+  | DatabasesPreviewed
+  | DatabasesRestored
+  | DatabasesUndone
+  | RdsPreviewed
+  | RdsRestored
+  | RdsUndone
+  | VolumesPreviewed
+  | VolumesRestored
+  | NodePreviewed
+  | NodeRestored
+  | ChainPreviewed
+  | ChainRestored;
+
+interface Result<Kind, Status, Plan = RestorePlan> {
+  readonly kind: Kind;
+  readonly status: Status;
+  readonly plan: Plan;
+}
+
+export interface DatabasesPreviewed extends Result<'databases-previewed', PreviewStatus> {
+  readonly databases: readonly Preview[];
+}
+
+export interface RestoredDumps {
+  readonly databases: readonly Applied[];
+  readonly undoCommand: string;
+  /** Removes the old databases; undefined if there are none. */
+  readonly removeCommand: string | undefined;
+}
+
+export interface DatabasesRestored extends Result<'databases-restored', RestoreStatus>, RestoredDumps {}
+
+/** `not-undone`: nothing shows that the plan was ever applied. */
+export interface DatabasesUndone extends Result<'databases-undone', 'undone' | 'not-undone'> {
+  readonly databases: readonly Undone[];
+  /** The conflicts with other nodes that the undo has caused, one sentence each. */
+  readonly forks: readonly string[];
+}
+
+export interface RdsPreviewed extends Result<'rds-previewed', PreviewStatus> {
+  readonly copies: readonly CopyPreview[];
+  readonly old: readonly OldClients[];
+  readonly databases: readonly Preview[];
+}
+
+/** `unchecked`: the positions of some restored instances could not be read. */
+export interface RdsRestored
+  extends Result<'rds-restored', RestoreStatus | 'unchecked'>,
+    Omit<SnapshotsRestored, 'readings'>,
+    RestoredDumps {
+  /** Where the changed config must be deployed. `other-region`: the snapshots are copies from another account or Region. */
+  readonly deploy: 'none' | 'same-region' | 'other-region';
+  /** Whether the vault has recorded the replaced instances, so that backups of them are refused. */
+  readonly isRecorded: boolean;
+}
+
+export interface RdsUndone extends Result<'rds-undone', 'undone'> {
+  readonly copies: readonly Omit<RestoredCopy, 'endpoint'>[];
+  readonly databases: readonly Undone[];
+  readonly isDeployed: boolean;
+}
+
+export interface VolumesPreviewed extends Result<'volumes-previewed', 'previewed'> {
+  readonly volumes: readonly VolumeDatabase[];
+}
+
+export interface VolumesRestored extends Result<'volumes-restored', 'restored'> {
+  readonly databases: readonly Pick<Applied, 'component' | 'database' | 'keptAs'>[];
+}
+
+export interface NodePreviewed extends Result<'node-previewed', 'previewed' | 'blocked'> {
+  readonly fence: FenceEvidence;
+  readonly warnings: readonly string[];
+}
+
+export interface NodeRestored extends Result<'node-restored', RestoreStatus> {
+  readonly components: readonly PutBack[];
+  readonly fence: FenceEvidence;
+  readonly statement: Statement | undefined;
+  readonly warnings: readonly string[];
+}
+
+export interface ChainPreviewed extends Result<'chain-previewed', 'previewed', ChainRestorePlan> {
+  readonly datadir: string;
+  readonly survivors: readonly Survivor[];
+}
+
+export interface ChainRestored extends Result<'chain-restored', 'restored', ChainRestorePlan>, RestoredChain {
+  readonly datadir: string;
+  readonly survivors: readonly Survivor[];
+  /** The conflicts that the request accepted. */
+  readonly conflicts: readonly Conflict[];
+  readonly after: readonly string[];
+  readonly start: NonNullable<ChainRestorePlan['start']>;
+}

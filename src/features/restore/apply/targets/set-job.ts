@@ -1,0 +1,78 @@
+import { createProtocolLookup } from '../../../../config/restore-policy.ts';
+import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { formatStatement, type Statement } from '../../../../core/restore/takeover.ts';
+import type { PostgresSource } from '../../../../io/postgres/connection.ts';
+import { getNode } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
+import { openDecryption } from '../../../shared/decryption.ts';
+import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { openPlanVault } from '../../../shared/vaults.ts';
+import { createStatement } from '../../fence-statement.ts';
+import type { GuardContext } from '../../plan/guard/entries.ts';
+import { beginNetworkRestore } from '../../plan/guard/markers.ts';
+import { misfitsOf, NetworkWouldFork } from '../../plan/other-nodes.ts';
+import { restoreSources } from '../../plan/sources.ts';
+import type { ApplyOptions } from '../apply.ts';
+import type { ApplyRequest } from './target.ts';
+
+/** What every target needs to restore a set. */
+export interface SetJob {
+  readonly ctx: Context;
+  readonly plan: RestorePlan;
+  readonly request: ApplyRequest;
+  readonly prepared: PreparedNode;
+  readonly options: ApplyOptions;
+  /** For the records that block backups during and after a restore. */
+  readonly guard: GuardContext;
+  /** Undefined if nobody has confirmed that the old node is stopped. */
+  readonly statement: Statement | undefined;
+}
+
+export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: ApplyRequest): Promise<SetJob> {
+  if (ctx.config.network !== plan.network) {
+    const remedy = 'Name the config of that network with --config.';
+    throw new UsageError(`the plan is for network ${plan.network}, the config for ${ctx.config.network}`, remedy);
+  }
+  // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
+  const prepared = await prepareNode(ctx, getNode(ctx.config, plan.node), getDatabaseNames(plan));
+  const sources = await restoreSources(ctx, prepared);
+  const decrypt = await openDecryption(ctx, request.identity);
+  const vault = await openPlanVault(ctx, ctx, plan);
+  const publicKeys = await ctx.readTrustedKeys();
+  const guard = { shell: ctx, loaded: ctx, vault };
+  const statement = request.fenced && createStatement(ctx, request.fenced);
+  const options: ApplyOptions = {
+    vault,
+    publicKeys,
+    protocolNamed: createProtocolLookup(prepared.node),
+    source: (component) => requireSource(component, sources),
+    environment: ctx.childEnv,
+    clock: ctx.clock,
+    signal: ctx.signal,
+    refuseMisfits: () => assertNoFork(ctx, plan, { vault, publicKeys }),
+    onBegin: () => beginNetworkRestore(guard, plan, request.planFile),
+    ...(decrypt !== undefined && { decrypt }),
+    ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
+  };
+  return { ctx, plan, request, prepared, options, guard, statement };
+}
+
+async function assertNoFork(
+  ctx: Context,
+  plan: RestorePlan,
+  trust: Pick<ApplyOptions, 'vault' | 'publicKeys'>,
+): Promise<void> {
+  // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
+  if (plan.partOf !== undefined) return;
+  const conflicts = await misfitsOf(ctx, ctx, listPlannedChoices(plan), trust);
+  const certain = conflicts.filter(({ isProved }) => isProved).map(({ text }) => text);
+  if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
+}
+
+function requireSource(component: string, sources: ReadonlyMap<string, PostgresSource>): PostgresSource {
+  const source = sources.get(component);
+  if (source !== undefined) return source;
+  throw new UsageError(`the plan restores ${component}, which is not in the config`, 'Make a new plan.');
+}

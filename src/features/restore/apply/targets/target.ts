@@ -1,0 +1,44 @@
+import type { ChainHazard } from '../../../../core/restore/chain-plan.ts';
+import type { FenceConfirmation } from '../../fence-statement.ts';
+import type { AnyPlan } from '../../plan-file.ts';
+import type { RestoreStep } from '../apply.ts';
+import type { ApplyResult } from './results.ts';
+
+export interface ApplyRequest {
+  readonly plan: AnyPlan;
+  /** The plan's path as the user gave it. Printed commands repeat it, and a network's plan is read from its folder. */
+  readonly planFile: string;
+  /** Runs the checks of a restore and changes nothing, also with `undo`. */
+  readonly dryRun?: boolean | undefined;
+  readonly undo?: boolean | undefined;
+  /** Absent if nobody has confirmed that the node is stopped. */
+  readonly fenced?: FenceConfirmation | undefined;
+  /** An age identity file, or `kms`. */
+  readonly identity?: string | undefined;
+  /** Only used for a chain's plan. */
+  readonly chain?: ChainRequest;
+  /** Called before dumps are restored, with their components. */
+  readonly openProgress?: (components: readonly string[]) => Promise<RestoreProgress>;
+}
+
+export interface ChainRequest {
+  /** The new data directory. */
+  readonly datadir?: string | undefined;
+  /** The client's program and the genesis file; default: those of the plan. */
+  readonly binary?: string | undefined;
+  readonly genesis?: string | undefined;
+  readonly accept?: readonly ChainHazard[] | undefined;
+}
+
+export interface RestoreProgress {
+  readonly onStep: (step: RestoreStep) => void;
+  /** May be called more than once. */
+  readonly close: () => Promise<void>;
+}
+
+/** One way to restore. Each function runs its own safety checks, in the order that its target needs. */
+export interface RestoreTarget<Job> {
+  readonly preview: (job: Job) => Promise<ApplyResult>;
+  readonly apply: (job: Job) => Promise<ApplyResult>;
+  readonly undo: ((job: Job) => Promise<ApplyResult>) | { readonly whyNot: string; readonly remedy: string };
+}

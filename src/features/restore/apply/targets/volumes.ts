@@ -1,0 +1,51 @@
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { holding } from '../../../backup/holding.ts';
+import { keepRestore } from '../../plan/record.ts';
+import { describeVolumeDatabase, lookAtVolumes, proveVolumes, type VolumeDatabase } from '../volumes.ts';
+import { databasesTarget } from './databases.ts';
+import type { ApplyResult } from './results.ts';
+import type { SetJob } from './set-job.ts';
+import type { RestoreTarget } from './target.ts';
+
+/** Verifies the databases whose volumes a person has created from snapshots. The plan's dumps follow. */
+export const volumesTarget: RestoreTarget<SetJob> = {
+  preview: previewVolumes,
+  apply: applyVolumes,
+  undo: {
+    whyNot: 'the plan brings volumes back, which only a person can undo',
+    remedy:
+      'Stop the node, and give its server the old volume again: the plan has kept it, and docs/volumes.md says how.',
+  },
+};
+
+async function previewVolumes(job: SetJob): Promise<ApplyResult> {
+  const { plan, options } = job;
+  const volumes = await lookAtVolumes(plan, options);
+  if (hasOnlyVolumes(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
+  return continueWithDumps(job, volumes, databasesTarget.preview);
+}
+
+async function applyVolumes(job: SetJob): Promise<ApplyResult> {
+  const { ctx, plan, options } = job;
+  // The restore began when a person replaced the volumes, so it is recorded before any check.
+  if (job.statement !== undefined) await options.onBegin?.();
+  const volumes = await holding(ctx, options.vault, plan, 'restore', () => proveVolumes(plan, options));
+  if (!hasOnlyVolumes(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
+  const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
+  await keepRestore(ctx, ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
+  return { kind: 'volumes-restored', status: 'restored', plan, databases };
+}
+
+const hasOnlyVolumes = ({ components }: RestorePlan): boolean =>
+  components.every(({ target }) => target.kind === 'volume' || target.kind === 'file');
+
+/** Reports the volumes' databases, and passes their readings on so that the dumps are checked against them. */
+function continueWithDumps(
+  job: SetJob,
+  volumes: readonly VolumeDatabase[],
+  next: (job: SetJob) => Promise<ApplyResult>,
+): Promise<ApplyResult> {
+  for (const volume of volumes) job.ctx.report({ type: 'progress', message: `  ${describeVolumeDatabase(volume)}` });
+  const readings = new Map(volumes.map(({ component, reading }) => [component, reading]));
+  return next({ ...job, options: { ...job.options, readings } });
+}

@@ -1,0 +1,56 @@
+import * as z from 'zod';
+import { getSetLedger } from '../../protocols/registry.ts';
+import type { VaultContext } from '../shared/context.ts';
+import type { Json } from '../shared/json.ts';
+import { createStatement, type FenceConfirmation } from './fence-statement.ts';
+import { type ComponentSource, openComponent, refuseFull, unpackSecretly, writeSecretly } from './one-component.ts';
+import { fenceUnpacking } from './plan/unpack-fence.ts';
+
+export interface ExtractRequest extends ComponentSource {
+  readonly component: string;
+  /** The new file. For a tar archive, the new folder, unless the name ends with `.tar`. */
+  readonly to: string;
+  readonly fenced?: FenceConfirmation | undefined;
+  /** No node will ever start from the result, so the old node needs no fence. */
+  readonly lookOnly?: boolean;
+}
+
+export const ExtractJson = z.strictObject({
+  set: z.string(),
+  component: z.string(),
+  /** Absolute. */
+  file: z.string(),
+  bytes: z.number(),
+  content: z.string(),
+  unpacked: z.boolean(),
+  /** The ledger's instructions for using the file, if it has any. */
+  steps: z.array(z.string()).optional(),
+});
+export type ExtractResult = Json<typeof ExtractJson>;
+
+const TAR_CONTENT_SUFFIX = '-tar';
+
+/** Writes one captured component to a file, such as a dump for `pg_restore` or the identities. Restores nothing. */
+export async function extractComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
+  const { component, fenced, lookOnly = false } = request;
+  const { set, artifact, bytes } = await openComponent(ctx, request, component);
+  const file = ctx.resolvePath(request.to);
+  const unpacked = artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
+  if (unpacked && !lookOnly) {
+    await refuseFull(file);
+    await fenceUnpacking(ctx, { set, component, to: file, statement: fenced && createStatement(ctx, fenced) });
+  }
+  if (unpacked) await unpackSecretly(file, bytes, ctx);
+  else await writeSecretly(file, bytes, ctx.signal);
+  const { protocol, facts } = set.manifest.value;
+  const steps = lookOnly ? undefined : getSetLedger(protocol).listFileSteps?.(component, facts);
+  return {
+    set: set.report.set,
+    component,
+    file,
+    bytes: artifact.plain.size,
+    content: artifact.content,
+    unpacked,
+    ...(steps !== undefined && { steps }),
+  };
+}

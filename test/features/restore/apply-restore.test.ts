@@ -1,0 +1,105 @@
+import { readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
+import { applyRestore, readPlanToApply } from '../../../src/features/restore/apply.ts';
+import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json.ts';
+import type { ProgressEvent, VaultContext } from '../../../src/features/shared/context.ts';
+import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
+import { openNetworkCli } from '../../support/chain/network-cli.ts';
+import { toyClient } from '../../support/chain/toy-client.ts';
+import { branch } from '../../support/chain/toy-network.ts';
+import { toyChain } from '../../support/chain/writer.ts';
+import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { deployNetwork } from '../../support/restore/deployed-rds.ts';
+
+const planFile = 'plan.json';
+
+async function apply(ctx: VaultContext, request: Omit<ApplyRequest, 'plan' | 'planFile'>) {
+  const plan = await readPlanToApply(ctx, { ...request, planFile });
+  const result = await applyRestore(ctx, { ...request, planFile, plan });
+  assertMatchesSchema(ApplyJson, toApplyJson(result));
+  return result;
+}
+
+describe('a plan for RDS', () => {
+  async function planBank() {
+    const network = await deployNetwork(
+      '  - { name: bank, protocol: canton, components: { participant: { rds: ledger } } }\n',
+    );
+    network.rds.addInstance('ledger', {});
+    await network.backUp('bank');
+    expect(await network.cli('restore', 'plan', '--out', planFile)).toMatchObject({ exit: 0 });
+    return network;
+  }
+
+  test('is previewed, applied and undone, in the name of the context’s actor', async () => {
+    await using network = await planBank();
+    const events: ProgressEvent[] = [];
+    const ctx = await loadTestContext({ cwd: network.folder, events });
+    expect(await apply(ctx, { dryRun: true })).toMatchObject({
+      kind: 'rds-previewed',
+      status: 'previewed',
+      copies: [{ identifier: 'ledger-bank-1', step: { next: 'restore' } }],
+    });
+    await expect(apply(ctx, {})).rejects.toMatchObject({ name: 'FenceMissing' });
+    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+
+    const fenced = { by: 'on-call', because: 'the host is gone' };
+    expect(await apply(ctx, { fenced })).toMatchObject({
+      kind: 'rds-restored',
+      // The config has no `positions`.
+      status: 'unchecked',
+      copies: [{ identifier: 'ledger-bank-1', old: 'ledger' }],
+      deploy: 'same-region',
+      isRecorded: true,
+      undoCommand: 'ledgerhold restore apply plan.json --fenced --undo',
+    });
+    expect(events).toContainEqual({ type: 'progress', message: 'participant: ledger-bank-1 is available' });
+    expect(await apply(ctx, { fenced, undo: true, dryRun: true })).toMatchObject({ kind: 'rds-previewed' });
+    expect(await apply(ctx, { fenced, undo: true })).toMatchObject({ kind: 'rds-undone', copies: [{ old: 'ledger' }] });
+
+    const by = expect.stringMatching(/^on-call, as tester on .+: the host is gone$/);
+    const log = await readRestoreLog(network.vault, 'bank');
+    expect(log.filter(({ act }) => act !== 'moved')).toMatchObject([
+      { act: 'restored', user: 'tester', by },
+      { act: 'undone', user: 'tester', by },
+    ]);
+  });
+
+  test('needs the config, and the approvals that the config requires; a dry run only warns of those', async () => {
+    await using network = await planBank();
+    const cwd = network.folder;
+    await expect(apply(createTestVaultContext({ cwd }, { vault: 'vault' }), { fenced: {} })).rejects.toMatchObject({
+      name: 'ConfigMissing',
+    });
+    await network.editConfig('nodes:', 'restore: { people: 2 }\nnodes:');
+    const events: ProgressEvent[] = [];
+    const ctx = await loadTestContext({ cwd, events });
+    await expect(apply(ctx, { fenced: {} })).rejects.toMatchObject({ name: 'ApprovalMissing' });
+    expect(await apply(ctx, { dryRun: true })).toMatchObject({ status: 'previewed' });
+    expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('needs 2 people') }]);
+    expect([...network.rds.world.instances.keys()]).toEqual(['ledger']);
+  });
+});
+
+test('a chain’s plan needs a folder, cannot be undone, and is previewed without creating the folder', async () => {
+  await using network = await openNetworkCli();
+  const { cwd } = network;
+  const blocks = await toyChain([{}, ...branch(5, 1)]);
+  await network.start([blocks, blocks]);
+  await network.run(1, 'backup');
+  await network.run(2, 'restore', 'plan', '--out', planFile);
+  await writeFile(join(cwd, 'genesis.json'), '{"config":{}}');
+  const chain = { datadir: 'node', genesis: 'genesis.json', binary: (await toyClient(cwd)).binary };
+  const ctx = await loadTestContext({ cwd });
+  await expect(apply(ctx, {})).rejects.toThrow('needs a folder');
+  await expect(apply(ctx, { chain, undo: true, dryRun: true })).rejects.toThrow('nothing to undo');
+  expect(await apply(ctx, { chain, dryRun: true })).toMatchObject({
+    kind: 'chain-previewed',
+    datadir: join(cwd, 'node'),
+    survivors: [{ state: 'same' }, { state: 'same' }],
+  });
+  expect(await readdir(cwd)).not.toContain('node');
+});

@@ -1,0 +1,44 @@
+import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { Run } from '../../../src/core/sets/run.ts';
+import { ExtractJson, extractComponent } from '../../../src/features/restore/extract.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
+import { createTestVaultContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
+
+const keys = newKeys();
+let cwd = '';
+
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-extract-'));
+  const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
+  const readings = { participant: reading('participant', 'ledger-end', 7) };
+  const deps = { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now: () => new Date() };
+  for (const slot of ['first', 'second']) await backupToy(deps, slot, { protocol: 'canton', components }, readings);
+});
+afterEach(() => rm(cwd, { recursive: true }));
+
+test('a component of the newest set is written to a new file that only its owner can read', async () => {
+  const ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [keys.publicKey] });
+  const request = { component: 'participant', to: 'participant.dump' };
+  const result = await extractComponent(ctx, request);
+  assertMatchesSchema(ExtractJson, result);
+  const { size, mode } = await stat(join(cwd, request.to));
+  expect(result).toMatchObject({ set: 'toy-1/2', file: join(cwd, request.to), bytes: size, unpacked: false });
+  expect(mode & 0o777).toBe(0o600);
+  await expect(extractComponent(ctx, request)).rejects.toMatchObject({ name: 'FileExists' });
+});
+
+test('without a public key, the named set is written with a warning', async () => {
+  const events: ProgressEvent[] = [];
+  const ctx = createTestVaultContext({ cwd, events }, { vault: 'vault' });
+  expect(await extractComponent(ctx, { component: 'participant', to: 'x', set: '1' })).toMatchObject({
+    set: 'toy-1/1',
+  });
+  expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('toy-1/1 is not verified here') }]);
+});
