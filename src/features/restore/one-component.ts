@@ -77,13 +77,13 @@ async function resolveAbsence(
   return verifySingleSet(value.node, value.seq, options);
 }
 
-function soundArtifact(set: VerifiedSet, only: string) {
+function soundArtifact(set: VerifiedSet, component: string) {
   const { report, proof } = set;
   refuseUnsound(set);
-  const artifact = proof.artifacts.find(({ component }) => component === only)?.artifact;
+  const artifact = proof.artifacts.find((each) => each.component === component)?.artifact;
   if (artifact !== undefined) return artifact;
-  const names = proof.artifacts.map(({ component }) => component);
-  throw new UsageError(`set ${report.set} has no ${only}`, formatSuggestion(only, names));
+  const names = proof.artifacts.map((each) => each.component);
+  throw new UsageError(`set ${report.set} has no ${component}`, formatSuggestion(component, names));
 }
 
 /**

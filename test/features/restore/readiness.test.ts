@@ -4,7 +4,7 @@ import { roomFor, versionDoubts, type Wanted } from '../../../src/features/resto
 /** A database of a set, as far as its disk space is concerned. */
 const wanted = (component: string, room: number, sizes: { dump: number; noted?: number; now?: number }): Wanted =>
   ({
-    place: {
+    destination: {
       component: { component, artifact: { plain: { size: sizes.dump } } },
       target: { kind: 'database', server: 'db:5432', database: component },
       server: { queryFreeSpace: async () => room, querySize: async () => sizes.now },

@@ -46,7 +46,7 @@ export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   readonly clock: Clock;
   readonly onStep?: (step: RestoreStep) => void;
   /** Called before the first restore, with each reason why it could fail. */
-  readonly onDoubt?: (component: string, doubt: LeftOut) => void;
+  readonly onWarning?: (component: string, doubt: LeftOut) => void;
   /** Called when a client that may write connects to a database that is being replaced. That blocks the switch. */
   readonly onWriter?: WatchOptions['onWriter'];
   /** Called before the first restore, unless all is in place. Rejects if the node would conflict with other nodes. */
@@ -96,7 +96,7 @@ export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promi
       await refuseVisitors(place, names);
     }
     for (const [component, { doubts }] of await refuseUnready(wantedIn(open, set), options)) {
-      for (const doubt of doubts) options.onDoubt?.(component, doubt);
+      for (const doubt of doubts) options.onWarning?.(component, doubt);
     }
     // If everything is in place the node may run already, so its databases may have changed.
     if (open.length === 0) return await switchOver(places, { ...rest, fencedBy });

@@ -20,7 +20,7 @@ import type { Place } from './target.ts';
 
 /** A database that will be restored. */
 export interface Wanted {
-  readonly place: Place;
+  readonly destination: Place;
   /** The name under which it will be restored. */
   readonly beside: string;
   /** The end receipt of the database's capture. */
@@ -29,9 +29,15 @@ export interface Wanted {
 
 /** The databases of a set that are still to be restored. */
 export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: VerifiedSet): Wanted[] =>
-  [...states].flatMap(([place, state]) =>
+  [...states].flatMap(([destination, state]) =>
     state.next === 'restore'
-      ? [{ place, beside: state.names.beside, receipt: proof.receipts.get(place.component.component)?.end?.value }]
+      ? [
+          {
+            destination,
+            beside: state.names.beside,
+            receipt: proof.receipts.get(destination.component.component)?.end?.value,
+          },
+        ]
       : [],
   );
 
@@ -65,7 +71,7 @@ export async function refuseUnready(
 ): Promise<ReadonlyMap<string, Readiness>> {
   const found = new Map<string, Readiness>();
   for (const wanted of all) {
-    const { component } = wanted.place.component;
+    const { component } = wanted.destination.component;
     const { missing, ...readiness } = await readinessOf(wanted, all, options);
     if (missing.length > 0) throw new NotReadyToRestore(component, missing);
     found.set(component, readiness);
@@ -74,13 +80,13 @@ export async function refuseUnready(
 }
 
 async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: ReadinessOptions): Promise<Found> {
-  const { place, beside, receipt } = wanted;
-  const { component, target, server } = place;
+  const { destination, beside, receipt } = wanted;
+  const { component, target, server } = destination;
   const { artifact } = component;
   const facts = await server.queryFacts();
   const room = await roomFor(wanted, all);
   const bytes = await bytesOf(wanted);
-  const missing = [...findMissingPermissions(facts), ...(await loginMissing(place, beside)), ...room.missing];
+  const missing = [...findMissingPermissions(facts), ...(await loginMissing(destination, beside)), ...room.missing];
   const doubts = [...versionDoubts(receipt?.versions['server'], facts), ...room.doubts];
   try {
     const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
@@ -122,19 +128,19 @@ export function versionDoubts(captured: string | undefined, { version }: Pick<Se
 
 /** Checks the server's free space. Its databases share the disk, so only the first of them gets the result. */
 export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
-  const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
-  const room = ours[0] === wanted ? await wanted.place.server.queryFreeSpace() : undefined;
+  const ours = all.filter(({ destination }) => destination.target.server === wanted.destination.target.server);
+  const room = ours[0] === wanted ? await wanted.destination.server.queryFreeSpace() : undefined;
   if (room === undefined) return { missing: [], doubts: [] };
   let least = 0;
   let usual = 0;
   for (const one of ours) {
     const bytes = await bytesOf(one);
     // A database can have had free space in its files. A dump has two digits for each byte of binary data.
-    least += Math.min(bytes, one.place.component.artifact.plain.size / 2);
+    least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
     usual += bytes;
   }
   if (room >= usual) return { missing: [], doubts: [] };
-  const names = ours.map(({ place }) => place.component.component).join(' and ');
+  const names = ours.map(({ destination }) => destination.component.component).join(' and ');
   const needs = room < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
   const why = `the server's disk has ${formatBytes(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
   const lack = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
@@ -142,7 +148,7 @@ export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<P
 }
 
 /** Disk space of the captured database. Older receipts do not have it. */
-async function bytesOf({ place: { component, target, server }, receipt }: Wanted): Promise<number> {
+async function bytesOf({ destination: { component, target, server }, receipt }: Wanted): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);
   return (await server.querySize(target.database)) ?? component.artifact.plain.size / 2;

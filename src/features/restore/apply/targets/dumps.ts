@@ -13,8 +13,8 @@ import type { SetJob } from './set-job.ts';
 export const listDumpComponents = ({ components }: RestorePlan): string[] =>
   components.filter(({ target }) => target.kind === 'database').map(({ component }) => component);
 
-export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptions, 'onDoubt' | 'onWriter'> => ({
-  onDoubt: (component, { what, why }) =>
+export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptions, 'onWarning' | 'onWriter'> => ({
+  onWarning: (component, { what, why }) =>
     report({ type: 'warning', message: `the restore of ${component} could fail: ${what}: ${why}` }),
   onWriter: (database, client) =>
     report({ type: 'warning', message: `the node is not stopped: ${database} is in use by ${client}` }),
