@@ -1,4 +1,3 @@
-import { omitSecretVariables } from '../../config/secrets.ts';
 import { formatIsoSeconds } from '../../core/restore/points.ts';
 import { formatResets } from '../../core/restore/server-steps.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
@@ -9,22 +8,22 @@ import { openBackrest } from '../../io/postgres/wal/backrest.ts';
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
 import { type ArchivedServer, archivedServer, archiveOf, serverKey } from '../restore/plan/wal/servers.ts';
 import { formatSeconds } from '../shared/format.ts';
-import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
+import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
 
-/** pgBackRest has a complete and current archive of every server for which the config names one. */
+/** Checks that pgBackRest has a complete and current archive of every server for which the config names one. */
 export const archivesCheck: Check = {
   id: 'archives',
   title: 'archived logs',
-  run: async (context) => {
+  run: async (ctx) => {
     const findings: Finding[] = [];
     const seen = new Set<string>();
-    for (const { node, databases } of context.nodes) {
+    for (const { node, databases } of ctx.nodes) {
       for (const [component, source] of databases) {
         const server = archivedServer(node.components, component);
         if (server === undefined || seen.has(serverKey(server))) continue;
         seen.add(serverKey(server));
         const id = `${node.name}/${component}`;
-        findings.push(...(await findingsOf(() => checkArchive(context, id, server, source))));
+        findings.push(...(await collectFindings(() => checkArchive(ctx, id, server, source))));
       }
     }
     return findings;
@@ -32,21 +31,23 @@ export const archivesCheck: Check = {
 };
 
 async function checkArchive(
-  { shell, loaded }: CheckContext,
+  ctx: CheckContext,
   id: string,
   server: ArchivedServer,
   source: PostgresSource,
 ): Promise<Finding[]> {
-  const environment = omitSecretVariables(shell.env, loaded.config);
-  const archiver = await askArchiver(source, environment);
-  const old = tooOld(await openBackrest(server, environment).readVersion(), archiver.major);
-  if (old !== undefined)
-    return [fail(`${id}: ${old}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.')];
-  const ofArchive = await findingsOf(async () => {
-    const archive = await archiveOf(shell, loaded, server);
-    return archiveFindings(id, server.stanza, { archive, archiver, now: shell.clock.now().getTime() });
+  const environment = ctx.childEnv;
+  const archiver = await queryArchiver(source, environment);
+  const versionProblem = findVersionProblem(await openBackrest(server, environment).readVersion(), archiver.major);
+  if (versionProblem !== undefined)
+    return [
+      fail(`${id}: ${versionProblem}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.'),
+    ];
+  const archiveProblems = await collectFindings(async () => {
+    const archive = await archiveOf(ctx, ctx, server);
+    return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
   });
-  return [...ofArchive, ...checkRecoveryTarget(id, archiver)];
+  return [...archiveProblems, ...checkRecoveryTarget(id, archiver)];
 }
 
 function checkRecoveryTarget(id: string, { recoveryTarget }: Archiver): Finding[] {
@@ -59,7 +60,7 @@ function checkRecoveryTarget(id: string, { recoveryTarget }: Archiver): Finding[
   ];
 }
 
-async function askArchiver(source: PostgresSource, environment: NodeJS.ProcessEnv): Promise<Archiver> {
+async function queryArchiver(source: PostgresSource, environment: NodeJS.ProcessEnv): Promise<Archiver> {
   const session = await openSession(parseConnection(source), { environment });
   try {
     return await readArchiver(session);
@@ -68,31 +69,31 @@ async function askArchiver(source: PostgresSource, environment: NodeJS.ProcessEn
   }
 }
 
-/** The first pgBackRest for each version of PostgreSQL. Source: its release notes. */
-const NEEDED: ReadonlyMap<number, string> = new Map([
+/** The oldest pgBackRest that supports each major version of PostgreSQL. Source: pgBackRest's release notes. */
+const MIN_PGBACKREST_VERSIONS: ReadonlyMap<number, string> = new Map([
   [15, '2.39'],
   [16, '2.46'],
   [17, '2.53.1'],
   [18, '2.55.0'],
 ]);
 
-/** Undefined if this pgBackRest can archive that PostgreSQL, as far as we know. */
-export function tooOld(version: string, major: number): string | undefined {
-  const needed = NEEDED.get(major);
+/** Explains why this pgBackRest is too old for that PostgreSQL. Undefined if it is not known to be too old. */
+export function findVersionProblem(version: string, major: number): string | undefined {
+  const needed = MIN_PGBACKREST_VERSIONS.get(major);
   if (needed === undefined || `${version}.0`.localeCompare(needed, 'en', { numeric: true }) >= 0) return undefined;
   return `pgBackRest ${version} is too old for PostgreSQL ${major}, which needs ${needed}`;
 }
 
-/** An archive that is further behind loses more than a person expects of it. */
-const BEHIND_SECONDS = 900;
+/** Above this lag, a restore from the archive loses more data than an operator expects. */
+const MAX_LAG_SECONDS = 900;
 
-interface Known {
+interface ArchiveState {
   readonly archive: Omit<Archive, 'planRecovery'>;
   readonly archiver: Archiver;
   readonly now: number;
 }
 
-export function archiveFindings(id: string, stanza: string, { archive, archiver, now }: Known): Finding[] {
+export function evaluateArchive(id: string, stanza: string, { archive, archiver, now }: ArchiveState): Finding[] {
   const check = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
   if (!archiver.isOn)
     return [
@@ -114,7 +115,7 @@ export function archiveFindings(id: string, stanza: string, { archive, archiver,
         ),
   ];
   for (const repo of archive.unusable) {
-    const remedy = `Let it answer, or make it again: \`pgbackrest --stanza=${stanza} stanza-create\`, then a backup with its --repo.`;
+    const remedy = `Make it reachable, or create it again: \`pgbackrest --stanza=${stanza} stanza-create\`, then a backup with its --repo.`;
     findings.push(fail(`${id}: pgBackRest cannot restore from ${repo}`, remedy));
   }
   for (const { to, missing } of archive.spans) {
@@ -130,22 +131,25 @@ export function archiveFindings(id: string, stanza: string, { archive, archiver,
   return findings;
 }
 
-/** Why the archive does not lead to the server's present. */
-function findBreak({ spans, newest, timeline }: Known['archive'], { lastArchived }: Archiver): string | undefined {
+/** Explains why the archived log does not reach the server's current state. Undefined if it does. */
+function findBreak(
+  { spans, newest, timeline }: ArchiveState['archive'],
+  { lastArchived }: Archiver,
+): string | undefined {
   const missing = spans.at(-1)?.missing;
   // Parallel pushes may store a file before the one that PostgreSQL waits for.
   if (missing !== undefined && missing <= (lastArchived ?? missing)) return `its archived log has a gap at ${missing}`;
   if (lastArchived === undefined) return undefined;
   if (lastArchived > newest) return `PostgreSQL has archived ${lastArchived}, but the archive ends at ${newest}`;
-  const own = parseTimelineId(lastArchived);
-  return own === timeline
+  const serverTimeline = parseTimelineId(lastArchived);
+  return serverTimeline === timeline
     ? undefined
-    : `the server is on timeline ${own}, but another one has archived timeline ${timeline}`;
+    : `the server is on timeline ${serverTimeline}, but another one has archived timeline ${timeline}`;
 }
 
 function checkLag(id: string, seconds: number): Finding {
   const text = `${id}: its archived log is ${formatSeconds(seconds)} behind`;
-  if (seconds <= BEHIND_SECONDS) return ok(text);
+  if (seconds <= MAX_LAG_SECONDS) return ok(text);
   const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';
   return warn(`${text}, and a restore loses that much`, remedy);
 }

@@ -7,32 +7,32 @@ import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/erro
 import { type FoundEnd, findEnd, RECONNECT } from '../../vault/chain/find-end.ts';
 import { describeOutvoted } from '../backup/chain/run-warnings.ts';
 import { chainNodesOf, chainSourceOf } from '../backup/chain/source.ts';
-import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
-import { genesisFindings } from './genesis.ts';
+import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
+import { checkGenesis } from './genesis.ts';
 
-/** The nodes are of the same chain and agree, and the monitor has the blocks for the next run. */
+/** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */
 export const chainsCheck: Check = {
   id: 'chains',
   title: 'chains',
-  run: async (context) => {
+  run: async (ctx) => {
     const findings: Finding[] = [];
-    for (const node of context.chains) findings.push(...(await checkChain(context, node)));
+    for (const node of ctx.chains) findings.push(...(await checkChain(ctx, node)));
     return findings;
   },
 };
 
 /** After a restart a node reports a height about 13 blocks behind for a while. */
-const USUAL_LAG = 30;
+const MAX_LAG_BLOCKS = 30;
 
-async function checkChain(context: CheckContext, node: EthereumNode): Promise<Finding[]> {
-  const { loaded, shell, vault } = context;
-  const { signal } = shell;
+async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Finding[]> {
+  const { vault, signal } = ctx;
   const { name } = node;
-  const { monitor, validators } = await chainNodesOf(loaded, node, shell.warn);
+  const onWarning = (message: string) => ctx.report({ type: 'warning', message });
+  const { monitor, validators } = await chainNodesOf(ctx, node, onWarning);
   const findings: Finding[] = [];
   const add = async (find: () => Promise<readonly Finding[]>) => {
-    for (const finding of await findingsOf(find)) {
-      // An error does not say of which chain it is.
+    for (const finding of await collectFindings(find)) {
+      // An error's message does not name the chain.
       const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
       findings.push({ ...finding, text });
     }
@@ -50,12 +50,12 @@ async function checkChain(context: CheckContext, node: EthereumNode): Promise<Fi
   const height = head;
   let found: FoundEnd | undefined;
   await add(async () => {
-    const source = await chainSourceOf(loaded, node, { ...shell, warn: () => {} });
+    const source = await chainSourceOf(ctx, node, { ...ctx, warn: () => {} });
     found = await findEnd(vault, name, source, signal);
-    return judgeEnd(name, found, height);
+    return evaluateAgreedEnd(name, found, height);
   });
-  await add(async () => [await reachFinding(name, monitor, (found?.base?.number ?? -1) + 1, height, signal)]);
-  return [...findings, ...(await genesisFindings(context, node, monitor))];
+  await add(async () => [await checkOldestBlock(name, monitor, (found?.base?.number ?? -1) + 1, height, signal)]);
+  return [...findings, ...(await checkGenesis(ctx, node, monitor))];
 }
 
 async function checkValidator(
@@ -64,24 +64,24 @@ async function checkValidator(
   monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
   signal: AbortSignal,
 ): Promise<Finding[]> {
-  const [own] = await validator.fetchHashes([0], signal);
+  const [validatorGenesis] = await validator.fetchHashes([0], signal);
   const head = await validator.fetchHead(signal);
   const { genesis, height = head } = monitor;
-  if (genesis !== undefined && own !== genesis) {
-    const text = `${name}: ${validator.name} is on another chain: its genesis is ${own ?? 'missing'}, not ${genesis}`;
+  if (genesis !== undefined && validatorGenesis !== genesis) {
+    const text = `${name}: ${validator.name} is on another chain: its genesis is ${validatorGenesis ?? 'missing'}, not ${genesis}`;
     return [fail(text, 'Correct its address: a validator of another chain never agrees.')];
   }
   const at = `${name}: ${validator.name} is at block ${head}`;
-  if (height - head > USUAL_LAG) {
+  if (height - head > MAX_LAG_BLOCKS) {
     const remedy = 'Check that it catches up: it cannot agree to blocks that it does not have.';
     return [warn(`${at}, ${height - head} behind the monitor`, remedy)];
   }
-  if (head - height <= USUAL_LAG) return [ok(at)];
+  if (head - height <= MAX_LAG_BLOCKS) return [ok(at)];
   return [warn(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
 }
 
-/** What the next run would warn of. */
-function judgeEnd(
+/** Turns the agreed end block into findings: the same warnings that the next run would give. */
+function evaluateAgreedEnd(
   name: string,
   { evidence, after, observed: { backlog, replaced } }: FoundEnd,
   monitorHead: number,
@@ -104,33 +104,35 @@ function judgeEnd(
 }
 
 /** Finds the monitor's oldest complete block, and compares it with the first block of the next run. */
-async function reachFinding(
+async function checkOldestBlock(
   name: string,
   monitor: ChainNode,
-  wanted: number,
+  nextBlock: number,
   head: number,
   signal: AbortSignal,
 ): Promise<Finding> {
-  const gives = (number: number) => givesBlock(monitor, number, signal);
-  const whole = `${name}: ${monitor.name} has complete blocks`;
+  const hasBlock = (number: number) => hasCompleteBlock(monitor, number, signal);
+  const prefix = `${name}: ${monitor.name} has complete blocks`;
   // Pruning never removes block 0.
-  if (head === 0 ? await gives(0) : (await gives(0)) && (await gives(1))) return ok(`${whole}, from genesis on`);
+  if (head === 0 ? await hasBlock(0) : (await hasBlock(0)) && (await hasBlock(1)))
+    return ok(`${prefix}, from genesis on`);
   let missing = head === 0 ? 0 : 1;
-  let given = head + 1;
-  while (given - missing > 1) {
-    const middle = Math.floor((missing + given) / 2);
-    if (await gives(middle)) given = middle;
+  let available = head + 1;
+  while (available - missing > 1) {
+    const middle = Math.floor((missing + available) / 2);
+    if (await hasBlock(middle)) available = middle;
     else missing = middle;
   }
-  const reach = given > head ? `${name}: ${monitor.name} has no complete block` : `${whole} from block ${given} on`;
-  if (given <= wanted) return ok(`${reach}; the history has the older ones`);
+  const reach =
+    available > head ? `${name}: ${monitor.name} has no complete block` : `${prefix} from block ${available} on`;
+  if (available <= nextBlock) return ok(`${reach}; the history has the older ones`);
   return fail(
-    `${reach}, but the next run begins with block ${wanted}`,
+    `${reach}, but the next run begins with block ${nextBlock}`,
     'Use a monitor that has every block since then: a node with a full sync and without pruning.',
   );
 }
 
-async function givesBlock(monitor: ChainNode, number: number, signal: AbortSignal): Promise<boolean> {
+async function hasCompleteBlock(monitor: ChainNode, number: number, signal: AbortSignal): Promise<boolean> {
   try {
     for await (const _ of monitor.streamBlocks(number, number, signal)) break;
     return true;

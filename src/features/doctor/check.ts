@@ -1,10 +1,8 @@
-import type { CliContext } from '../../cli/command.ts';
-import { type ExitCode, getExitCode } from '../../cli/exit-codes.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { LoadedConfig } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** A result of a check, in one line. */
@@ -12,22 +10,20 @@ export interface Finding {
   readonly level: 'ok' | 'warn' | 'fail' | 'unknown';
   readonly text: string;
   readonly remedy?: string;
-  /** The exit code for this finding; default: 1 for `fail`, 3 for `unknown`, else 0. */
-  readonly exit?: ExitCode;
+  /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
+  readonly kind?: ErrorKind;
 }
 
-/** A check that changes nothing. If it throws a `LedgerholdError`, that is its finding. */
+/** A read-only check. A `LedgerholdError` that it throws is reported as its finding. */
 export interface Check {
   readonly id: string;
   readonly title: string;
-  run(context: CheckContext): Promise<readonly Finding[]>;
+  run(ctx: CheckContext): Promise<readonly Finding[]>;
 }
 
-export interface CheckContext {
-  readonly shell: CliContext;
-  readonly loaded: LoadedConfig;
+export interface CheckContext extends Context {
   readonly vault: Vault;
-  /** Enabled nodes with known addresses. The others are a finding already. */
+  /** Enabled nodes whose addresses were resolved. The `config` check has already reported the others. */
   readonly nodes: readonly PreparedNode[];
   /** Enabled chains, or the named one. */
   readonly chains: readonly EthereumNode[];
@@ -42,17 +38,20 @@ export const warn = (text: string, remedy: string): Finding => ({ level: 'warn',
 export const fail = (text: string, remedy: string): Finding => ({ level: 'fail', text, remedy });
 export const unknown = (text: string, remedy: string): Finding => ({ level: 'unknown', text, remedy });
 
-export const weightOf = ({ level, exit }: Finding): ExitCode =>
-  exit ?? (level === 'fail' ? 1 : level === 'unknown' ? 3 : 0);
+/** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
+export function getProblemKind({ level, kind }: Finding): ErrorKind | undefined {
+  if (level === 'fail') return kind ?? 'violation';
+  return level === 'unknown' ? 'unknown' : undefined;
+}
 
-/** The findings of `find`, or its `LedgerholdError` as a finding. */
-export async function findingsOf(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
+/** Returns the findings of `find`. If it throws a `LedgerholdError`, returns that error as the only finding. */
+export async function collectFindings(find: () => Promise<readonly Finding[]>): Promise<readonly Finding[]> {
   try {
     return await find();
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    const exit = getExitCode(error);
+    const { kind, remedy } = error;
     const text = `${error.name}: ${error.message}`;
-    return [{ level: error.kind === 'unknown' ? 'unknown' : 'fail', text, remedy: error.remedy, exit }];
+    return [{ level: kind === 'unknown' ? 'unknown' : 'fail', text, remedy, kind }];
   }
 }

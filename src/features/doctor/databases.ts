@@ -1,5 +1,4 @@
 import { comparisonText } from '../../cli/render/sets/backup.ts';
-import { omitSecretVariables } from '../../config/secrets.ts';
 import {
   type ComponentReading,
   describePrunedReaders,
@@ -23,34 +22,36 @@ import { NotTheOwner } from '../restore/apply/errors.ts';
 import { restoreSources } from '../restore/plan/sources.ts';
 import { formatBytes } from '../shared/format.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
+import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
 
-/** Every database answers, can be dumped by the tools, belongs to its component, and has a position. */
+/** Checks that every database is reachable, can be dumped, belongs to its component, and has a readable position. */
 export const databasesCheck: Check = {
   id: 'databases',
   title: 'databases',
-  run: async (context) => {
+  run: async (ctx) => {
     const findings: Finding[] = [];
     // One at a time, for servers with few connections.
-    for (const prepared of context.nodes) {
-      const read: ComponentReading[] = [];
-      for (const { component, role } of inOrder(prepared)) {
+    for (const prepared of ctx.nodes) {
+      const readings: ComponentReading[] = [];
+      for (const { component, role } of sortInCaptureOrder(prepared)) {
         const source = prepared.databases.get(component);
         if (source === undefined) continue;
-        findings.push(...(await findingsOf(() => checkDatabase(context, prepared, source, { component, role }, read))));
+        findings.push(
+          ...(await collectFindings(() => checkDatabase(ctx, prepared, source, { component, role }, readings))),
+        );
       }
-      findings.push(...compared({ name: prepared.node.name, protocol: prepared.protocol }, read));
+      findings.push(...comparePositions({ name: prepared.node.name, protocol: prepared.protocol }, readings));
     }
     return findings;
   },
 };
 
-/** In the order of a backup: a running node keeps its laws only in this order. */
-const inOrder = ({ components, plan }: PreparedNode): PreparedNode['components'] =>
+/** Sorts components in capture order: on a running node, the invariants hold only for positions read in this order. */
+const sortInCaptureOrder = ({ components, plan }: PreparedNode): PreparedNode['components'] =>
   plan.waves.flat().flatMap((name) => components.filter(({ component }) => component === name));
 
 /** Compares the positions of a node's databases. That shows a fork, which a running node does not notice. */
-export function compared(
+export function comparePositions(
   { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
   readings: readonly ComponentReading[],
 ): Finding[] {
@@ -64,61 +65,62 @@ export function compared(
   // Unreadable positions have findings of their own.
   const pruned = describePrunedReaders(verdict.comparisons, readings);
   if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${comparisonText(each)}`));
-  const remedy = 'Reset or onboard the reader again, or take it out of the config. Until then new sets are not proven.';
+  const remedy =
+    'Reset or onboard the reader again, or take it out of the config. Until then new sets are not verified.';
   return pruned.map((text) => fail(`${name}: ${text}`, remedy));
 }
 
 async function checkDatabase(
-  { shell, loaded }: CheckContext,
+  ctx: CheckContext,
   prepared: PreparedNode,
   source: PostgresSource,
   part: { readonly component: string; readonly role: string },
-  read: ComponentReading[],
+  readings: ComponentReading[],
 ): Promise<Finding[]> {
   const { node, protocol } = prepared;
   const connection = parseConnection(source);
-  const environment = omitSecretVariables(shell.env, loaded.config);
+  const environment = ctx.childEnv;
   const snapshot = await openSnapshot(connection, { environment });
   try {
     const registered = getSetLedger(node.protocol).getIdentity?.(node);
     const reading = await positionsOf(protocol, part, registered)(snapshot.queryFacts);
-    read.push({ ...part, reading });
-    const restoring = (await restoreSources(loaded, prepared)).get(part.component) ?? source;
+    readings.push({ ...part, reading });
+    const restoring = (await restoreSources(ctx, prepared)).get(part.component) ?? source;
     const server = `${part.component}: ${describeSource(source)}, PostgreSQL ${snapshot.serverVersion}`;
     const about = `${server}, ${formatBytes(snapshot.bytes)}`;
     const volume = databaseVolumes(node).get(part.component);
     if (volume !== undefined) {
-      await checkVolume(part.component, source, volume, { environment, signal: shell.signal });
+      await checkVolume(part.component, source, volume, { environment, signal: ctx.signal });
       return [
         ok(`${about}, captured by snapshots of its volume ${formatVolumeLocation(volume)}`),
-        readingFinding(part.component, reading),
-        ...transportFindings(part.component, source),
+        checkReading(part.component, reading),
+        ...checkTransport(part.component, source),
       ];
     }
     const tool = await findDumpTool(connection, snapshot.serverVersion, { environment });
     return [
       ok(`${about}, dumped by pg_dump ${tool.version}`),
-      readingFinding(part.component, reading),
-      ...transportFindings(part.component, source),
-      ...(await rightsFindings(part.component, source, restoring, { environment })),
+      checkReading(part.component, reading),
+      ...checkTransport(part.component, source),
+      ...(await checkPermissions(part.component, source, restoring, { environment })),
     ];
   } finally {
     await snapshot.close();
   }
 }
 
-function readingFinding(component: string, reading: Reading): Finding {
+function checkReading(component: string, reading: Reading): Finding {
   if (reading.status === 'unknown') {
     const text = `${component}: its position cannot be read: ${reading.reason}`;
-    return unknown(text, 'Use a version of ledgerhold that knows this schema. Until then new sets are not proven.');
+    return unknown(text, 'Use a version of ledgerhold that knows this schema. Until then new sets are not verified.');
   }
   const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
   const who = reading.identity === null ? '' : `, ${reading.identity}`;
   return ok(`${component}: ${counters === '' ? 'no counters' : counters}${who}`);
 }
 
-/** Rights that are missing for a dump or a restore. */
-async function rightsFindings(
+/** Reports the permissions that are missing for a dump or a restore. */
+async function checkPermissions(
   component: string,
   source: PostgresSource,
   restoring: PostgresSource,
@@ -132,7 +134,7 @@ async function rightsFindings(
     const refusal = foreign && new NotTheOwner(database, foreign);
     const missing = findMissingPermissions(await server.queryFacts());
     return [
-      ...(unreadable.length === 0 ? [] : [notReadable(component, unreadable)]),
+      ...(unreadable.length === 0 ? [] : [toUnreadableFinding(component, unreadable)]),
       ...missing.map(({ why, make }) => warn(`${component} could not be restored: ${why}`, `Run ${make}`)),
       ...(refusal === undefined
         ? []
@@ -141,14 +143,14 @@ async function rightsFindings(
   });
 }
 
-const notReadable = (component: string, tables: readonly string[]): Finding =>
+const toUnreadableFinding = (component: string, tables: readonly string[]): Finding =>
   fail(
     `${component}: its user cannot read all of ${tables.join(', ')}`,
     'Use the node’s own user, or grant this one pg_read_all_data, and BYPASSRLS if tables have row-level security. Large objects of other users need a superuser.',
   );
 
-/** A password and the ledger's keys go over this connection. */
-function transportFindings(component: string, source: PostgresSource): Finding[] {
+/** Warns if a remote server's certificate is not verified: a password and the ledger's keys cross this connection. */
+function checkTransport(component: string, source: PostgresSource): Finding[] {
   const { host, via, sslMode } = parseConnection(source);
   const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
   if (local || sslMode.startsWith('verify')) return [];

@@ -6,37 +6,37 @@ import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';
 import { standingOf } from '../backup/standing.ts';
-import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
+import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
 
-/** The newest documents of every node can be read, and the next set can follow them. */
+/** Checks that the newest documents of every node can be read, and that the next set can follow them. */
 export const documentsCheck: Check = {
   id: 'documents',
   title: 'sets and leases',
-  run: async (context) => {
+  run: async (ctx) => {
     const findings: Finding[] = [];
-    for (const { node } of context.nodes) {
-      findings.push(...(await findingsOf(() => checkHead(context, node))));
-      findings.push(...(await unreadable(context, node.name)));
+    for (const { node } of ctx.nodes) {
+      findings.push(...(await collectFindings(() => checkHead(ctx, node))));
+      findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
     return findings;
   },
 };
 
-async function checkHead({ vault, shell }: CheckContext, node: SetNode): Promise<Finding[]> {
+async function checkHead({ vault, clock }: CheckContext, node: SetNode): Promise<Finding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
   if (head === undefined) return [ok(`${name}: no set yet`)];
   const set = formatSetId(name, head.value.seq);
-  const old = getAgeWarning(classifySetAge(head.value.sealedAt, shell.clock.now(), getRestorePolicy(node)));
+  const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestorePolicy(node)));
   return [
     ok(`${set} is the newest, and the next one can follow it`),
-    ...(old === undefined ? [] : [warn(`${set}: ${old}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
+    ...(ageWarning === undefined ? [] : [warn(`${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
   ];
 }
 
-async function unreadable({ vault, shell }: CheckContext, node: string): Promise<Finding[]> {
+async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<Finding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
-  const { damaged } = await standingOf(vault, node, shell.clock.now());
+  const { damaged } = await standingOf(vault, node, clock.now());
   const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
   // Damage to the newest manifest has a finding already.
   return damaged

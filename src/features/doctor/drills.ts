@@ -3,21 +3,21 @@ import { isSetNode } from '../../config/order.ts';
 import { ok, warn } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
-/** Every enabled node is drilled on AWS, if the config has `aws.drills`. */
+/** Checks that AWS drills every enabled node, if the config has `aws.drills`. */
 export const drillsCheck: DeployCheck = {
   id: 'drills',
   title: 'drills on AWS',
-  run: async ({ loaded: { config } }) => {
+  run: async ({ config }) => {
     const { drills } = config.aws ?? {};
     if (drills === undefined) return [];
     const drilled = getDrilledNodes(config);
     const names = config.nodes.filter((node) => node.enabled && isSetNode(node)).map(({ name }) => name);
-    const left = names.filter((name) => !drilled.some(({ node }) => node === name));
+    const notDrilled = names.filter((name) => !drilled.some(({ node }) => node === name));
     const remedy =
       drills.open === true ? '' : ' If AWS makes its dumps, `open: true` in `aws.drills` lets drills open them.';
     return [
       ...(drilled.length === 0 ? [] : [ok(drilled.map(({ node }) => node).join(', '))]),
-      ...left.map((name) =>
+      ...notDrilled.map((name) =>
         warn(
           `AWS does not drill ${name}, which has no database in RDS`,
           `Run \`ledgerhold drill --node ${name}\` on a machine with PostgreSQL.${remedy}`,

@@ -13,29 +13,30 @@ import { toFingerprint } from '../../vault/trust.ts';
 
 import { openEncryption, openSigner } from '../shared/config.ts';
 import { findKeyProblem } from '../shared/signing-keys.ts';
-import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
+import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
 
-/** The signing key exists, only its owner can read it, and it belongs to the vault. */
+/** Checks that the signing key exists, that only its owner can read it, and that it belongs to the vault. */
 export const signingCheck: Check = {
   id: 'signing',
   title: 'signing key',
-  run: async ({ loaded, vault, publicKeys }) => {
-    const fingerprint = await (await openSigner(loaded)).fingerprint();
-    const trouble = await findKeyProblem(loaded, vault);
-    if (trouble !== undefined) return [(trouble.blocks ? fail : warn)(trouble.text, trouble.remedy)];
+  run: async (ctx) => {
+    const { vault, publicKeys } = ctx;
+    const fingerprint = await (await openSigner(ctx)).fingerprint();
+    const problem = await findKeyProblem(ctx, vault);
+    if (problem !== undefined) return [(problem.blocks ? fail : warn)(problem.text, problem.remedy)];
     const signs = ok(`fingerprint ${fingerprint}`);
-    const { keyFile } = loaded.config.signing;
+    const { keyFile } = ctx.config.signing;
     // The public key of KMS can be read from any machine.
     if (keyFile === undefined) return [signs];
-    return [signs, keptElsewhere(fingerprint, publicKeys), ...(await withinGit(loaded.path(keyFile)))];
+    return [signs, checkPublicKeyCopy(fingerprint, publicKeys), ...(await checkGitIgnore(ctx.path(keyFile)))];
   },
 };
 
-/** `git add .` would publish the key. */
-async function withinGit(file: string): Promise<readonly Finding[]> {
-  const asked = promisify(execFile)('git', ['-C', dirname(file), 'check-ignore', '--quiet', '--', file]);
-  // 0: ignored; 128: no repository. Without git nobody commits.
-  const status = await asked.then(
+/** Warns if the key file is in a git repository that does not ignore it, because `git add .` would publish it. */
+async function checkGitIgnore(file: string): Promise<readonly Finding[]> {
+  const checkIgnore = promisify(execFile)('git', ['-C', dirname(file), 'check-ignore', '--quiet', '--', file]);
+  // Exit status 0: ignored; 1: not ignored; 128: no repository. If git is not installed, there is no risk either.
+  const status = await checkIgnore.then(
     () => 0,
     ({ code }: { readonly code?: unknown }) => code,
   );
@@ -43,8 +44,8 @@ async function withinGit(file: string): Promise<readonly Finding[]> {
   return [warn(`${file} is in a git repository that does not ignore it`, 'Add it to `.gitignore`.')];
 }
 
-/** If this machine is lost, the public key is needed from another place: without it no set can be proven. */
-function keptElsewhere(fingerprint: string, copies: readonly string[] | undefined): Finding {
+/** Checks the user's copy of the public key. If this machine is lost, no set can be verified without such a copy. */
+function checkPublicKeyCopy(fingerprint: string, copies: readonly string[] | undefined): Finding {
   if (copies === undefined) {
     const remedy = 'Copy it to another place. `ledgerhold doctor --public-key COPY` compares the copy.';
     return warn('it is not checked that the public key is also kept elsewhere', remedy);
@@ -55,12 +56,12 @@ function keptElsewhere(fingerprint: string, copies: readonly string[] | undefine
   return fail('the public key that you keep is the wrong one', `Keep the one with the fingerprint ${fingerprint}.`);
 }
 
-/** Artifacts are encrypted, and the identity can open them. */
+/** Checks that artifacts are encrypted, and that the given identity can decrypt them. */
 export const encryptionCheck: Check = {
   id: 'encryption',
   title: 'encryption',
-  run: async (context) => {
-    const { config } = context.loaded;
+  run: async (ctx) => {
+    const { config } = ctx;
     if (config.nodes.every(isChainNode) && getPayloadNodes(config).length === 0) {
       return [ok('nothing in the vault is secret: every member may have the files of a chain')];
     }
@@ -68,42 +69,43 @@ export const encryptionCheck: Check = {
     if (config.encryption === 'none' && !written.some((node) => writesUnencrypted(config, node))) {
       return [ok('artifacts are encrypted by the key of the deployed stack')];
     }
-    const { encoding } = await openEncryption(context.loaded);
+    const { encoding } = await openEncryption(ctx);
     if (encoding === undefined) {
       return [warn('encryption: none: the vault has private keys in plain text', 'Give encryption.recipients.')];
     }
     return [
       ok(`artifacts are encrypted (${encoding})`),
-      ...(await opened(context)),
-      ...(await identitiesHere(context)),
+      ...(await checkDecryption(ctx)),
+      ...(await checkNearbyIdentities(ctx)),
     ];
   },
 };
 
-/** An identity beside the backup can be lost or stolen together with it. */
-async function identitiesHere({ loaded: { config, path }, shell }: CheckContext): Promise<readonly Finding[]> {
+/** Warns of age identity files next to the backup: they can be lost or stolen together with it. */
+async function checkNearbyIdentities({ config, path, resolvePath }: CheckContext): Promise<readonly Finding[]> {
   const { folder } = config.vault;
-  const folders = [shell.cwd, path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
+  const folders = [resolvePath('.'), path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
   const files = await findIdentityFiles(new Set(folders));
   const remedy = 'Move it to another place, best offline. Backups do not need it; restores do.';
   return files.map((file) => warn(`${file}, an age identity, is beside the backup that it may open`, remedy));
 }
 
-/** Tries the identity before a restore needs it. */
-async function opened(context: CheckContext): Promise<readonly Finding[]> {
-  const { decrypt, vault } = context;
+/** Decrypts the smallest artifact of each node's newest set, to test the identity before a restore needs it. */
+async function checkDecryption(ctx: CheckContext): Promise<readonly Finding[]> {
+  const { decrypt, vault } = ctx;
   if (decrypt === undefined) {
     return [warn('it is not checked that the identity opens them', 'Run doctor with --identity FILE.')];
   }
-  const manifests = await newestManifests(context);
-  if (manifests.length === 0) return [unopened('nothing is stored yet')];
+  const manifests = await readNewestManifests(ctx);
+  if (manifests.length === 0) return [toNotDecryptedFinding('nothing is stored yet')];
   const findings: Finding[] = [];
   for (const manifest of manifests) {
     findings.push(
-      ...(await findingsOf(async () => {
-        const artifact = await smallestEncrypted(context, manifest);
+      ...(await collectFindings(async () => {
+        const artifact = await findSmallestEncryptedArtifact(ctx, manifest);
         const { node, seq } = manifest.value;
-        if (artifact === undefined) return [unopened(`${formatSetId(node, seq)} has no encrypted artifact`)];
+        if (artifact === undefined)
+          return [toNotDecryptedFinding(`${formatSetId(node, seq)} has no encrypted artifact`)];
         // Only the end of the file shows that it is complete.
         for await (const _ of openArtifact(vault, artifact, decrypt));
         return [ok(`the identity opens ${artifact.key}`)];
@@ -113,10 +115,10 @@ async function opened(context: CheckContext): Promise<readonly Finding[]> {
   return findings;
 }
 
-const unopened = (why: string): Finding =>
+const toNotDecryptedFinding = (why: string): Finding =>
   warn(`it is not checked that the identity opens the backup: ${why}`, 'Run a backup, then doctor again.');
 
-async function smallestEncrypted({ vault }: CheckContext, { value }: StoredManifest) {
+async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }: StoredManifest) {
   const artifacts = [];
   for (const { start, end } of value.components) {
     const receipts = await readReceipts(vault, { start: start.key, end: end.key });
@@ -128,7 +130,7 @@ async function smallestEncrypted({ vault }: CheckContext, { value }: StoredManif
   return encrypted.sort((a, b) => a.size - b.size)[0];
 }
 
-async function newestManifests({ vault, nodes }: CheckContext): Promise<StoredManifest[]> {
+async function readNewestManifests({ vault, nodes }: CheckContext): Promise<StoredManifest[]> {
   const manifests: StoredManifest[] = [];
   for (const { node } of nodes) {
     for await (const manifest of readManifestsNewestFirst(vault, node.name)) {

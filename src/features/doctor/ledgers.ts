@@ -5,26 +5,27 @@ import { ledgers } from '../../protocols/ledgers.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { haltOf } from '../backup/halts.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { type Check, type Finding, findingsOf } from './check.ts';
+import { type Check, collectFindings, type Finding } from './check.ts';
 
-/** The checks that ledgers bring for their nodes. */
+/** The ledger-specific checks of all protocols. */
 export const ledgerChecks: readonly Check[] = ledgers.flatMap((ledger) =>
-  ledger.keeps === 'sets' ? (ledger.checks ?? []).map((check) => checkOfNodes(ledger.name, check)) : [],
+  ledger.keeps === 'sets' ? (ledger.checks ?? []).map((check) => createLedgerCheck(ledger.name, check)) : [],
 );
 
-function checkOfNodes(ledger: string, { id, title, run }: NodeCheck): Check {
-  const runOfNodes: Check['run'] = async ({ nodes, loaded, vault, shell: { clock, signal } }) => {
+function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check {
+  const checkNodes: Check['run'] = async (ctx) => {
+    const { nodes, vault, clock, signal } = ctx;
     const findings: Finding[] = [];
     for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
-      // The check of stopped nodes says so.
-      if ((await haltOf(loaded, node.name)) !== undefined) continue;
-      const ports = createNodePorts(loaded, () => clock.now(), signal);
+      // `haltedCheck` reports nodes that a backup has stopped.
+      if ((await haltOf(ctx, node.name)) !== undefined) continue;
+      const ports = createNodePorts(ctx, () => clock.now(), signal);
       const newestSet = () => newestReadable(vault, node.name);
-      findings.push(...(await findingsOf(() => run(node, { ...ports, newestSet }))));
+      findings.push(...(await collectFindings(() => run(node, { ...ports, newestSet }))));
     }
     return findings;
   };
-  return { id, title, run: runOfNodes };
+  return { id, title, run: checkNodes };
 }
 
 export async function newestReadable(vault: Vault, node: string): Promise<Manifest | undefined> {

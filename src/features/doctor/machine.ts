@@ -1,15 +1,14 @@
 import { nodeWarnings } from '../backup/warnings.ts';
-import type { LoadedConfig } from '../shared/config.ts';
-import type { PreparedNode } from '../shared/nodes.ts';
-import { type Check, type Finding, ok, warn } from './check.ts';
+import { type Check, type CheckContext, type Finding, ok, warn } from './check.ts';
 
-/** Risks of the config, and this machine's clock. */
+/** Reports the risks of the config, and checks this machine's clock. */
 export const machineCheck: Check = {
   id: 'machine',
   title: 'this machine',
-  run: async ({ loaded, nodes, shell: { clock } }) => {
-    const findings: Finding[] = await risksOf(loaded, nodes);
-    const { timeZone } = loaded.config;
+  run: async (ctx) => {
+    const { clock } = ctx;
+    const findings: Finding[] = await collectConfigRisks(ctx);
+    const { timeZone } = ctx.config;
     const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
     findings.push(ok(`time zone ${timeZone}: it is ${local.format(clock.now())} there`));
     return clock.now().getUTCFullYear() < 2025
@@ -18,16 +17,16 @@ export const machineCheck: Check = {
   },
 };
 
-/** Each risk once, with the names of its nodes. */
-async function risksOf(loaded: LoadedConfig, nodes: readonly PreparedNode[]): Promise<Finding[]> {
-  const named = new Map<string, string[]>();
-  for (const prepared of nodes) {
+/** Lists each distinct warning once, with the names of the nodes that it applies to. */
+async function collectConfigRisks(ctx: CheckContext): Promise<Finding[]> {
+  const nodesByRisk = new Map<string, string[]>();
+  for (const prepared of ctx.nodes) {
     const { name } = prepared.node;
-    for (const warning of await nodeWarnings(loaded, prepared)) {
+    for (const warning of await nodeWarnings(ctx, prepared)) {
       // Some ledgers name the node themselves.
       const risk = warning.replace(`${name}: `, '');
-      named.set(risk, [...(named.get(risk) ?? []), name]);
+      nodesByRisk.set(risk, [...(nodesByRisk.get(risk) ?? []), name]);
     }
   }
-  return [...named].map(([risk, names]) => ({ level: 'warn', text: `${names.join(', ')}: ${risk}` }));
+  return [...nodesByRisk].map(([risk, names]) => ({ level: 'warn', text: `${names.join(', ')}: ${risk}` }));
 }

@@ -9,7 +9,7 @@ import { haltedCheck } from './halted.ts';
 import { encryptionCheck, signingCheck } from './keys.ts';
 import { ledgerChecks } from './ledgers.ts';
 import { machineCheck } from './machine.ts';
-import { noticesCheck } from './notices.ts';
+import { notificationsCheck } from './notifications.ts';
 import { oldNodesCheck } from './old-nodes.ts';
 import { rdsCheck } from './rds.ts';
 import { replicasCheck } from './replicas.ts';
@@ -35,7 +35,7 @@ export const CHECKS: readonly Check[] = [
   ...ledgerChecks,
   replicasCheck,
   chainsCheck,
-  noticesCheck,
+  notificationsCheck,
   diskCheck,
   machineCheck,
 ];

@@ -2,7 +2,7 @@ import { getSetLedger } from '../../protocols/registry.ts';
 import { replicaFault } from '../lightning/commands/faults.ts';
 import { type Check, type Finding, fail } from './check.ts';
 
-/** The second machine of a Lightning node answers, and could replace it. The plugin alone protects nothing. */
+/** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
 export const replicasCheck: Check = {
   id: 'lightning-replica',
   title: 'Lightning replica',

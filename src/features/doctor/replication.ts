@@ -1,6 +1,4 @@
-import type { CliContext } from '../../cli/command.ts';
 import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
-import { omitSecretVariables } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import {
   type DetectedReplication,
@@ -14,48 +12,58 @@ import { type PostgresSource, parseConnection } from '../../io/postgres/connecti
 import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
 import { openSession, type Session } from '../../io/postgres/sessions/session.ts';
 import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
-import type { NodeReplication } from '../serve/replication.ts';
-import type { LoadedConfig } from '../shared/config.ts';
+import type { Context, Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, unknown, warn } from './check.ts';
 
-type LookAtRds = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
+/** The problems with the replication of a node's databases, one sentence each. */
+export interface NodeReplication {
+  readonly node: string;
+  readonly problems: readonly string[];
+  /** `serve` sends a new notification only if this changes. Default: the text of the problems. */
+  readonly reason?: string;
+}
 
-/** Every component whose position counts replicates so that a failover cannot fork the network. */
-export const replicationCheckWith = (open: (region?: string) => Promise<LookAtRds>): Check => ({
+type RdsTopologyReader = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
+
+/** Checks that databases whose positions are compared replicate in a way that a failover cannot fork the network. */
+export const createReplicationCheck = (open: (region?: string) => Promise<RdsTopologyReader>): Check => ({
   id: 'replication',
   title: 'replication',
-  run: async ({ shell, loaded, nodes }) => {
+  run: async ({ childEnv, config, nodes }) => {
     const findings: Finding[] = [];
-    for (const prepared of nodes.filter(isCompared)) {
-      const here = await seenHere(shell, loaded, prepared, true);
-      const inRds = await seenInRds(prepared, () => open(loaded.config.aws?.region));
-      const parts = [...here.parts, ...inRds.parts];
-      findings.push(...parts.flatMap((part) => findingsAbout(part, parts)), ...here.findings, ...inRds.findings);
+    for (const prepared of nodes.filter(needsReplicationCheck)) {
+      const inPostgres = await surveyPostgres(childEnv, prepared, true);
+      const inRds = await surveyRds(prepared, () => open(config.aws?.region));
+      const parts = [...inPostgres.parts, ...inRds.parts];
+      findings.push(
+        ...parts.flatMap((part) => evaluateReplication(part, parts)),
+        ...inPostgres.findings,
+        ...inRds.findings,
+      );
     }
     return findings;
   },
 });
 
-export const replicationCheck = replicationCheckWith(async (region) => {
+export const replicationCheck = createReplicationCheck(async (region) => {
   return (await import('../../aws/replication/topology.ts')).openTopologyReader(region);
 });
 
-/** What `serve` raises an alarm for. Undefined if a database does not answer, or does not show its standbys. */
-export async function replicationNow(
-  shell: CliContext,
-  loaded: LoadedConfig,
+/** Finds the problems that `serve` raises an alarm for. Undefined if a database is unreachable or hides its standbys. */
+export async function readNodeReplication(
+  { childEnv }: Pick<Context, 'childEnv'>,
   prepared: PreparedNode,
 ): Promise<NodeReplication | undefined> {
-  const { parts, isWhole } = await seenHere(shell, loaded, prepared, false);
-  if (!isWhole) return undefined;
+  const { parts, isComplete } = await surveyPostgres(childEnv, prepared, false);
+  if (!isComplete) return undefined;
   const concerns = parts.flatMap((part) => listReplicationConcerns(part, parts));
-  const wrong = concerns.filter(({ level }) => level === 'fail').map(({ text }) => text);
-  if (wrong.length === 0 && concerns.some(({ level }) => level === 'unknown')) return undefined;
-  return { node: prepared.node.name, wrong };
+  const problems = concerns.filter(({ level }) => level === 'fail').map(({ text }) => text);
+  if (problems.length === 0 && concerns.some(({ level }) => level === 'unknown')) return undefined;
+  return { node: prepared.node.name, problems };
 }
 
-function findingsAbout(part: Replicated, all: readonly Replicated[]): Finding[] {
+function evaluateReplication(part: Replicated, all: readonly Replicated[]): Finding[] {
   const concerns = listReplicationConcerns(part, all);
   const { mode, why } = part.found;
   const isSilent = mode === 'unknown' || (mode === 'none' && part.declared === undefined);
@@ -63,101 +71,110 @@ function findingsAbout(part: Replicated, all: readonly Replicated[]): Finding[] 
   return [ok(`${part.id}: ${mode === 'none' ? why : `${mode}, ${why}`}`)];
 }
 
-/** The components of a node, and what else is to be said. */
-interface Seen {
+/** The replication of a node's components, and findings that came up while reading it. */
+interface ReplicationSurvey {
   readonly parts: readonly Replicated[];
   readonly findings: readonly Finding[];
 }
 
-/** Asks the servers that can be reached from here. `isMeasured`: also what a commit costs. */
-async function seenHere(
-  { env }: CliContext,
-  { config }: LoadedConfig,
+/** Queries the PostgreSQL servers that this machine can reach. `isMeasured`: also measures how long a commit takes. */
+async function surveyPostgres(
+  environment: Environment,
   prepared: PreparedNode,
   isMeasured: boolean,
-): Promise<Seen & { readonly isWhole: boolean }> {
-  const [parts, findings]: [Replicated[], Finding[]] = [[], []];
-  const environment = omitSecretVariables(env, config);
+): Promise<ReplicationSurvey & { readonly isComplete: boolean }> {
+  const parts: Replicated[] = [];
+  const findings: Finding[] = [];
   for (const [component, source] of prepared.databases) {
     try {
-      const { primary, cost } = await asked(source, environment, isMeasured);
-      const part = partOf(prepared, component, detectReplication(primary), primary.server);
+      const { primary, cost } = await queryPrimary(source, environment, isMeasured);
+      const part = toReplicated(prepared, component, detectReplication(primary), primary.server);
       parts.push(part);
-      if (cost !== undefined) findings.push(costFinding(part.id, cost));
+      if (cost !== undefined) findings.push(toCommitCostFinding(part.id, cost));
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       const text = `${prepared.node.name}/${component}: its replication cannot be read: ${error.message}`;
       findings.push(unknown(text, error.remedy));
     }
   }
-  return { parts, findings, isWhole: parts.length === prepared.databases.size };
+  return { parts, findings, isComplete: parts.length === prepared.databases.size };
 }
 
-async function seenInRds(prepared: PreparedNode, open: () => Promise<LookAtRds>): Promise<Seen> {
+async function surveyRds(prepared: PreparedNode, open: () => Promise<RdsTopologyReader>): Promise<ReplicationSurvey> {
   const sources = snapshotSources(prepared.node);
-  const [parts, findings]: [Replicated[], Finding[]] = [[], []];
-  const lookAt = sources.length === 0 ? undefined : await open();
+  const parts: Replicated[] = [];
+  const findings: Finding[] = [];
+  const readTopology = sources.length === 0 ? undefined : await open();
   for (const source of sources) {
-    const nature = await lookAt?.(source).catch((error: unknown) => {
-      // The check of databases in RDS reports it.
+    const topology = await readTopology?.(source).catch((error: unknown) => {
+      // `rdsCheck` reports this error.
       if (error instanceof LedgerholdError) return undefined;
       throw error;
     });
-    if (nature === undefined) continue;
-    const found = detectRdsReplication(source, nature, declaredOf(prepared, source.component));
-    if (found === undefined) findings.push(notChecked(`${prepared.node.name}/${source.component}`, nature));
-    else parts.push(partOf(prepared, source.component, found));
+    if (topology === undefined) continue;
+    const found = detectRdsReplication(source, topology, getDeclaredMode(prepared, source.component));
+    if (found === undefined) findings.push(toNotCheckedFinding(`${prepared.node.name}/${source.component}`, topology));
+    else parts.push(toReplicated(prepared, source.component, found));
   }
   return { parts, findings };
 }
 
-function partOf(prepared: PreparedNode, component: string, found: DetectedReplication, server?: string): Replicated {
+function toReplicated(
+  prepared: PreparedNode,
+  component: string,
+  found: DetectedReplication,
+  server?: string,
+): Replicated {
   const { node, protocol } = prepared;
-  const { role = component } = configOf(prepared, component);
+  const { role = component } = getComponentConfig(prepared, component);
   const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found, server };
-  return { ...known, declared: declaredOf(prepared, component) };
+  return { ...known, declared: getDeclaredMode(prepared, component) };
 }
 
-const configOf = ({ node }: PreparedNode, component: string): Partial<ComponentConfig> =>
+const getComponentConfig = ({ node }: PreparedNode, component: string): Partial<ComponentConfig> =>
   new Map<string, ComponentConfig>(Object.entries(node.components)).get(component) ?? {};
 
-const declaredOf = (prepared: PreparedNode, component: string): Mode | undefined =>
-  configOf(prepared, component).replication?.mode;
+const getDeclaredMode = (prepared: PreparedNode, component: string): Mode | undefined =>
+  getComponentConfig(prepared, component).replication?.mode;
 
-/** Positions are compared for this ledger, or the config says what to expect. */
-export const isCompared = ({ node, protocol }: PreparedNode): boolean => protocol.laws.length > 0 || isDeclared(node);
+/** Whether a node's replication matters: its ledger compares positions, or the config declares a replication mode. */
+export const needsReplicationCheck = ({ node, protocol }: PreparedNode): boolean =>
+  protocol.laws.length > 0 || isDeclared(node);
 
 const isDeclared = ({ components }: SetNode): boolean =>
   Object.values(components).some(({ replication }) => replication !== undefined);
 
-async function asked(source: PostgresSource, environment: CliContext['env'], isMeasured: boolean) {
+async function queryPrimary(source: PostgresSource, environment: Environment, isMeasured: boolean) {
   const connection = parseConnection(source);
   const session = await openSession(connection, { environment });
   try {
     const primary = await readPrimary(session, connection);
     return {
       primary,
-      cost: isMeasured && detectReplication(primary).mode === 'synchronous' ? await costIn(session) : undefined,
+      cost:
+        isMeasured && detectReplication(primary).mode === 'synchronous'
+          ? await tryMeasureCommitCost(session)
+          : undefined,
     };
   } finally {
     await session.close();
   }
 }
 
-/** A measurement that fails is no finding. */
-const costIn = (session: Session): Promise<CommitCost | undefined> =>
+/** Measures how long a commit takes. Undefined if the measurement fails, which is not worth a finding. */
+const tryMeasureCommitCost = (session: Session): Promise<CommitCost | undefined> =>
   measureCommitCost(session).catch((error: unknown) => {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   });
 
-const costFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
+const toCommitCostFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
   ok(
     `${id}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
   );
 
-const notChecked = (id: string, { engine }: RdsReplicationInfo): Finding =>
+const toNotCheckedFinding = (id: string, { engine }: RdsReplicationInfo): Finding =>
   warn(
     `${id}: the replication of ${engine} is not checked`,
-    'See yourself that a sequencer’s standby has every commit before it is answered.',
+    'Check yourself that a sequencer’s standby has every commit before it is acknowledged.',
   );

@@ -4,13 +4,13 @@ import { snapshotBudgetsOf } from '../backup/snapshot-budget.ts';
 import { fail, ok, warn } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
-/** The account's own quota of manual snapshots has room for all sets that retention keeps. */
-export const snapshotQuotaCheckWith = (quotasIn: (region?: string) => Promise<SnapshotQuotas>): DeployCheck => ({
+/** Checks that the account's quota of manual snapshots has room for all sets that retention keeps. */
+export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): DeployCheck => ({
   id: 'snapshot-quota',
   title: 'quota of snapshots',
-  run: async ({ loaded: { config } }) => {
+  run: async ({ config }) => {
     if (snapshotBudgetsOf(config).length === 0) return [];
-    const { instance, cluster } = await quotasIn(config.aws?.region);
+    const { instance, cluster } = await fetchQuotas(config.aws?.region);
     const budgets = snapshotBudgetsOf(config, { instance: instance.max, cluster: cluster.max });
     return budgets.map((budget) => {
       if (budget.overrun === undefined) return ok(describeSnapshotBudget(budget));
@@ -21,7 +21,7 @@ export const snapshotQuotaCheckWith = (quotasIn: (region?: string) => Promise<Sn
 });
 
 /** Loads the AWS SDK only for databases in RDS. */
-export const snapshotQuotaCheck = snapshotQuotaCheckWith(async (region) => {
+export const snapshotQuotaCheck = createSnapshotQuotaCheck(async (region) => {
   const [{ createRdsClient }, { fetchSnapshotQuotas }] = await Promise.all([
     import('../../aws/snapshots/client.ts'),
     import('../../aws/snapshots/quotas.ts'),

@@ -6,21 +6,21 @@ import { formatBytes } from '../shared/format.ts';
 import { probeVaultLocation } from '../shared/vaults.ts';
 import { type Check, type CheckContext, type Finding, fail, ok, warn } from './check.ts';
 
-/** The vault answers, belongs to this network, and refuses to overwrite. */
+/** Checks that the vault is reachable, belongs to this network, and refuses to overwrite objects. */
 export const vaultCheck: Check = {
   id: 'vault',
   title: 'vault',
-  run: async ({ vault, loaded }) => {
-    const isTried = await probeVaultLocation(loaded.config.vault, loaded.path, true);
+  run: async ({ vault, config, path }) => {
+    const isProbed = await probeVaultLocation(config.vault, path, true);
     const format = await readVaultFormat(vault);
-    if (format === undefined) return [emptyVault(vault.url, isTried)];
-    if (format.network !== loaded.config.network) {
+    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed)];
+    if (format.network !== config.network) {
       throw new ForeignVault(
         `the vault ${vault.url} belongs to network ${format.network}`,
         'Name another vault, or correct `network`.',
       );
     }
-    // Writes the same bytes again: a good store refuses, and a bad one loses nothing.
+    // Writes the same bytes again: a store with conditional writes refuses, and any other store loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [fail(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
@@ -28,20 +28,20 @@ export const vaultCheck: Check = {
   },
 };
 
-const emptyVault = (url: string, isWritable: boolean): Finding =>
+const toEmptyVaultFinding = (url: string, isWritable: boolean): Finding =>
   isWritable
     ? ok(`${url} is empty, and can be written to`)
     : warn(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');
 
-/** The vault's disk has room for the next set. */
+/** Checks that the vault's disk has room for the next set. */
 export const diskCheck: Check = {
   id: 'disk',
   title: 'free disk',
-  run: async (context) => {
-    const { folder } = context.loaded.config.vault;
+  run: async (ctx) => {
+    const { folder } = ctx.config.vault;
     if (folder === undefined) return [];
-    const free = await readFreeBytes(context.loaded.path(folder));
-    const last = await lastSetBytes(context);
+    const free = await readFreeBytes(ctx.path(folder));
+    const last = await sumNewestSetSizes(ctx);
     const room = `${formatBytes(free)} free for the vault`;
     if (last === undefined) return [ok(`${room}; the size of a set is known after the first one`)];
     const text = `${room}; the newest sets need ${formatBytes(last)}`;
@@ -51,7 +51,7 @@ export const diskCheck: Check = {
 };
 
 /** The size of the newest sets of all nodes together; undefined if there is none. */
-async function lastSetBytes({ vault, nodes }: CheckContext): Promise<number | undefined> {
+async function sumNewestSetSizes({ vault, nodes }: CheckContext): Promise<number | undefined> {
   let bytes: number | undefined;
   for (const { node } of nodes) {
     const size = await readNewestSetSize(vault, node.name);

@@ -5,15 +5,15 @@ import type { Clock } from '../../core/ports.ts';
 import { escapeInvisible } from '../../core/printable.ts';
 import type { ValueStore } from '../../local/json-store.ts';
 
-/** What happened. */
-export interface Happening {
+/** The event that raises or clears an alarm. */
+export interface AlarmEvent {
   readonly what: string;
   readonly slot?: string;
   readonly error?: unknown;
 }
 
-/** A notice for people or their tools. Fields may be added, but never changed or removed. */
-export interface Notice {
+/** A notification for people or their tools. Fields may be added, but never changed or removed. */
+export interface Notification {
   readonly format: 'ledgerhold/notice/1';
   readonly network: string;
   readonly node: string;
@@ -27,19 +27,19 @@ export interface Notice {
   readonly runbook: string;
 }
 
-/** The receiver refuses this notice. It is dropped once the receiver accepts another one. */
+/** The receiver rejects this particular notification. It is dropped once the receiver accepts another one. */
 export const NotificationRefused = defineError('NotificationRefused', 'external');
 
-/** A way to send notices. */
+/** A way to send notifications, such as a webhook. */
 export interface Channel {
   readonly name: string;
-  /** Rejects with a `LedgerholdError` if the notice was not accepted; `NotificationRefused` if it may accept others. */
-  tell(notice: Notice, signal: AbortSignal): Promise<void>;
-  /** Notices that wait for the next process. Absent: they are lost with this one. */
-  readonly untold?: ValueStore<readonly Notice[]>;
+  /** Rejects with a `LedgerholdError` if sending failed; with `NotificationRefused` if others may still be accepted. */
+  send(notification: Notification, signal: AbortSignal): Promise<void>;
+  /** Stores unsent notifications for the next process. Without it they are lost when this process exits. */
+  readonly unsent?: ValueStore<readonly Notification[]>;
 }
 
-/** The reason of each alarm that was told and not cleared, by `node/alarm`. */
+/** The reason of each alarm that was notified and not yet cleared, by `node/alarm`. */
 export type KnownAlarms = Readonly<Record<string, string>>;
 
 export interface BoardPorts {
@@ -51,47 +51,47 @@ export interface BoardPorts {
   readonly known?: { readonly before: KnownAlarms; readonly file: ValueStore<KnownAlarms> };
 }
 
-/** Sends a notice when an alarm is raised, when its reason changes, and when it is cleared. */
+/** Sends a notification when an alarm is raised, when its reason changes, and when it is cleared. */
 export interface AlarmBoard {
-  /** Sends no notice while `reason` stays the same. */
-  raise(alarm: ServeAlarm, node: string, reason: string, happening: Happening, signal: AbortSignal): Promise<void>;
-  /** Does nothing if it was not raised. */
+  /** Raises an alarm. Sends no further notification while `reason` stays the same. */
+  raise(alarm: ServeAlarm, node: string, reason: string, event: AlarmEvent, signal: AbortSignal): Promise<void>;
+  /** Clears an alarm. Does nothing if the alarm was not raised. */
   clear(alarm: ServeAlarm, node: string, what: string, signal: AbortSignal): Promise<void>;
-  /** Takes over an alarm of an earlier process: no notice that it is raised, but one when it is cleared. */
+  /** Takes over an alarm that an earlier process raised: only its clearing is notified. */
   adopt(alarm: ServeAlarm, node: string, reason: string): void;
-  /** No alarm of this process is raised. */
+  /** Whether this process has no raised alarm. */
   isQuiet(): boolean;
-  /** Sends waiting notices, but not to a channel that failed less than a minute ago. */
+  /** Sends queued notifications, except to a channel that failed less than a minute ago. */
   flush(signal: AbortSignal): Promise<void>;
 }
 
-export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts): AlarmBoard {
+export function createAlarmBoard({ network, clock, channels, warn, known }: BoardPorts): AlarmBoard {
   const raised = new Set<string>();
   const reasons = new Map(Object.entries(known?.before ?? {}));
-  const outboxes = channels.map((channel) => outbox(channel, clock, warn));
+  const outboxes = channels.map((channel) => createOutbox(channel, clock, warn));
   const flush = async (signal: AbortSignal) => void (await Promise.all(outboxes.map((box) => box.flush(signal))));
-  const oneByOne = pLimit(1);
+  const serially = pLimit(1);
   let hasWarned = false;
-  const remember = async () => {
+  const saveReasons = async () => {
     try {
-      await oneByOne(() => known?.file.write(reasons.size === 0 ? undefined : Object.fromEntries(reasons)));
+      await serially(() => known?.file.write(reasons.size === 0 ? undefined : Object.fromEntries(reasons)));
     } catch (error) {
-      // Once: the config's folder may be read-only.
-      if (!hasWarned) warn(`the next start may send the same notices again: ${getErrorMessage(error)}`);
+      // Warn only once: if the config's folder is read-only, every write fails.
+      if (!hasWarned) warn(`the next start may send the same notifications again: ${getErrorMessage(error)}`);
       hasWarned = true;
     }
   };
-  const tell = async (
+  const notify = async (
     alarm: ServeAlarm,
     node: string,
-    state: Notice['state'],
-    happened: Happening,
+    state: Notification['state'],
+    event: AlarmEvent,
     signal: AbortSignal,
   ) => {
-    const { what, slot, error } = happened;
+    const { what, slot, error } = event;
     const runbook = getRunbookPath(alarm);
     warn(`${node}: ${alarm} ${state}: ${what} (${runbook})`);
-    const notice: Notice = {
+    const notification: Notification = {
       format: 'ledgerhold/notice/1',
       network,
       node,
@@ -99,27 +99,27 @@ export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts
       state,
       at: clock.now().toISOString(),
       means: ALARMS[alarm].means,
-      what: readable(what),
+      what: toSafeText(what),
       runbook,
       ...(slot !== undefined && { slot }),
-      ...(error !== undefined && { error: errorOf(error) }),
+      ...(error !== undefined && { error: toNotificationError(error) }),
     };
-    for (const box of outboxes) box.put(notice);
-    await remember();
+    for (const box of outboxes) box.put(notification);
+    await saveReasons();
     await flush(signal);
   };
   return {
-    raise: async (alarm, node, reason, happening, signal) => {
+    raise: async (alarm, node, reason, event, signal) => {
       const key = `${node}/${alarm}`;
       raised.add(key);
       if (reasons.get(key) === reason) return;
       reasons.set(key, reason);
-      await tell(alarm, node, 'raised', happening, signal);
+      await notify(alarm, node, 'raised', event, signal);
     },
     clear: async (alarm, node, what, signal) => {
       const key = `${node}/${alarm}`;
       raised.delete(key);
-      if (reasons.delete(key)) await tell(alarm, node, 'cleared', { what }, signal);
+      if (reasons.delete(key)) await notify(alarm, node, 'cleared', { what }, signal);
     },
     adopt: (alarm, node, reason) => {
       const key = `${node}/${alarm}`;
@@ -131,77 +131,80 @@ export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts
   };
 }
 
-/** The oldest notices are dropped first. */
+/** The most notifications that a channel's queue holds. The oldest are dropped first. */
 const OUTBOX_LIMIT = 500;
 
-/** Without this pause a hanging channel would delay the work of each node. */
-const LEFT_ALONE_MS = 60_000;
+/** How long a failed channel is skipped. Without this pause a hanging channel would delay the work of each node. */
+const CHANNEL_BACKOFF_MS = 60_000;
 
-/** A notice that is still not accepted after this time may itself be the reason, so later ones are offered too. */
-const STUBBORN_MS = 15 * 60_000;
-/** At most so many such notices at a time: each may take a minute. */
-const MOST_STUBBORN = 3;
+/** A notification that still fails at this age may itself be the cause, so later ones are tried too. */
+const STUCK_AFTER_MS = 15 * 60_000;
+/** How many stuck notifications one flush may skip over: each attempt may take a minute. */
+const MAX_STUCK_SKIPS = 3;
 
 interface Outbox {
-  put(notice: Notice): void;
+  put(notification: Notification): void;
   flush(signal: AbortSignal): Promise<void>;
 }
 
-/** Sends a channel's notices in order. Keeps those that it did not accept. */
-function outbox(channel: Channel, clock: Clock, warn: (line: string) => void): Outbox {
-  const waiting: Notice[] = [];
+/** Creates a queue that sends a channel's notifications in order, and keeps those that were not accepted. */
+function createOutbox(channel: Channel, clock: Clock, warn: (line: string) => void): Outbox {
+  const waiting: Notification[] = [];
   let last: Promise<void> = Promise.resolve();
   let adopted: Promise<void> | undefined;
-  let kept = 0;
+  let savedCount = 0;
   let failedAt = Number.NEGATIVE_INFINITY;
   const adopt = async () => {
-    const earlier = (await channel.untold?.read()) ?? [];
-    kept = earlier.length;
+    const earlier = (await channel.unsent?.read()) ?? [];
+    savedCount = earlier.length;
     waiting.unshift(...earlier);
   };
-  const keep = async () => {
-    if (waiting.length === 0 && kept === 0) return;
-    await channel.untold?.write(waiting.length === 0 ? undefined : waiting);
-    kept = waiting.length;
+  const saveQueue = async () => {
+    if (waiting.length === 0 && savedCount === 0) return;
+    await channel.unsent?.write(waiting.length === 0 ? undefined : waiting);
+    savedCount = waiting.length;
   };
-  const cannotKeep = (error: unknown) =>
-    warn(`notices that ${channel.name} did not accept are lost when this process ends: ${getErrorMessage(error)}`);
+  const warnNotSaved = (error: unknown) =>
+    warn(
+      `notifications that ${channel.name} did not accept are lost when this process ends: ${getErrorMessage(error)}`,
+    );
   const send = async (signal: AbortSignal) => {
-    adopted ??= adopt().catch(cannotKeep);
+    adopted ??= adopt().catch(warnNotSaved);
     await adopted;
     try {
-      if (clock.now().getTime() >= failedAt + LEFT_ALONE_MS) await offer(signal);
+      if (clock.now().getTime() >= failedAt + CHANNEL_BACKOFF_MS) await sendQueued(signal);
     } finally {
-      await keep().catch(cannotKeep);
+      await saveQueue().catch(warnNotSaved);
     }
   };
-  const offer = async (signal: AbortSignal) => {
+  const sendQueued = async (signal: AbortSignal) => {
     const refusals: string[] = [];
-    for (let notice = waiting[0]; notice !== undefined; notice = waiting[refusals.length]) {
+    for (let notification = waiting[0]; notification !== undefined; notification = waiting[refusals.length]) {
       try {
-        await channel.tell(notice, signal);
+        await channel.send(notification, signal);
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof LedgerholdError)) throw error;
-        refusals.push(`${notice.node}: ${notice.alarm} ${notice.state}: ${error.message}`);
-        const isStubborn = clock.now().getTime() - Date.parse(notice.at) >= STUBBORN_MS;
-        if (error instanceof NotificationRefused || (isStubborn && refusals.length <= MOST_STUBBORN)) continue;
+        refusals.push(`${notification.node}: ${notification.alarm} ${notification.state}: ${error.message}`);
+        const isStuck = clock.now().getTime() - Date.parse(notification.at) >= STUCK_AFTER_MS;
+        if (error instanceof NotificationRefused || (isStuck && refusals.length <= MAX_STUCK_SKIPS)) continue;
         break;
       }
-      // The channel works, so it would refuse the earlier ones again.
-      for (const refusal of refusals) warn(`${channel.name} refused a notice, which is not sent again: ${refusal}`);
+      // The channel accepted this notification, so it works, and would refuse the earlier ones again.
+      for (const refusal of refusals)
+        warn(`${channel.name} refused a notification, which is not sent again: ${refusal}`);
       waiting.splice(0, refusals.length + 1);
       refusals.length = 0;
     }
     if (refusals.length === 0) return;
     failedAt = clock.now().getTime();
-    warn(`${channel.name} did not accept a notice, which is sent again later: ${refusals.at(-1)}`);
+    warn(`${channel.name} did not accept a notification, which is sent again later: ${refusals.at(-1)}`);
   };
   return {
-    put: (notice) => {
-      if (waiting.push(notice) > OUTBOX_LIMIT) waiting.shift();
+    put: (notification) => {
+      if (waiting.push(notification) > OUTBOX_LIMIT) waiting.shift();
     },
-    // One at a time: two would send the first notice twice.
+    // Flushes run one at a time: two concurrent ones would both send the first notification.
     flush: (signal) => {
       last = last.catch(() => {}).then(() => send(signal));
       return last;
@@ -209,11 +212,11 @@ function outbox(channel: Channel, clock: Clock, warn: (line: string) => void): O
   };
 }
 
-/** Text for a chat or a terminal. It may contain the answer of a server. */
-const readable = (text: string): string => escapeInvisible(text.slice(0, 2000));
+/** Shortens and escapes text for a chat or a terminal, because it may contain a server's response. */
+const toSafeText = (text: string): string => escapeInvisible(text.slice(0, 2000));
 
-function errorOf(error: unknown): NonNullable<Notice['error']> {
+function toNotificationError(error: unknown): NonNullable<Notification['error']> {
   const { name, message } = error instanceof Error ? error : { name: 'Unexpected', message: String(error) };
   const remedy = error instanceof LedgerholdError ? { remedy: error.remedy } : {};
-  return { name, message: readable(message), ...remedy };
+  return { name, message: toSafeText(message), ...remedy };
 }

@@ -3,52 +3,52 @@ import type { KmsKeyStatus } from '../../core/kms.ts';
 import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
 import { createRetainedSetsReader, type RetainedSets } from '../../vault/rotation/retained-sets.ts';
 import type { AlarmBoard } from './alarm-board.ts';
-import type { StepsWorld } from './steps.ts';
+import { logProgress, type ServeContext } from './context.ts';
 
-type Look = (key: string) => Promise<KmsKeyStatus>;
+type KeyInspector = (key: string) => Promise<KmsKeyStatus>;
 
 /**
- * Raises KEY_ENDANGERED for each node whose kept sets need a KMS key that is disabled or will be deleted. `look`: default:
- * KMS, with the credentials of this machine. Rejects only when `signal` aborts.
+ * Creates a check that raises KEY_ENDANGERED for each node whose retained sets need a KMS key that is disabled or will be
+ * deleted. `look` defaults to KMS with this machine's credentials. The check rejects only when `signal` aborts.
  */
-export function keyWatch(
-  { shell, vault }: StepsWorld,
+export function createKeyWatch(
+  ctx: Pick<ServeContext, 'vault' | 'clock' | 'report'>,
   alarms: AlarmBoard,
-  look?: Look,
+  inspectKey?: KeyInspector,
 ): (signal: AbortSignal) => Promise<void> {
-  const keptSets = createRetainedSetsReader(vault, shell.clock);
+  const readRetainedSets = createRetainedSetsReader(ctx.vault, ctx.clock);
   // Loads the AWS SDK only if a set needs a key.
-  const open = async (): Promise<Look> => look ?? (await import('../../aws/open.ts')).openKeyInspector();
-  let looker: Promise<Look> | undefined;
+  const open = async (): Promise<KeyInspector> => inspectKey ?? (await import('../../aws/open.ts')).openKeyInspector();
+  let inspector: Promise<KeyInspector> | undefined;
   return async (signal) => {
     try {
-      const kept = await keptSets();
-      const sights = new Map<string, KmsKeyStatus>();
-      for (const key of kept.byKey.keys()) {
-        looker ??= open();
-        const sight = await (await looker)(key);
-        sights.set(key, sight);
-        if (sight.unseen !== undefined) shell.note(`the KMS key ${key} is not watched: ${sight.unseen}`);
+      const retained = await readRetainedSets();
+      const statuses = new Map<string, KmsKeyStatus>();
+      for (const key of retained.byKey.keys()) {
+        inspector ??= open();
+        const status = await (await inspector)(key);
+        statuses.set(key, status);
+        if (status.unseen !== undefined) logProgress(ctx, `the KMS key ${key} is not watched: ${status.unseen}`);
       }
-      await tell(kept, sights, alarms, signal);
+      await updateKeyAlarms(retained, statuses, alarms, signal);
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof LedgerholdError)) throw error;
-      shell.note(`the KMS keys that sets need are not known: ${error.message}`);
+      logProgress(ctx, `the KMS keys that sets need are not known: ${error.message}`);
     }
   };
 }
 
-async function tell(
+async function updateKeyAlarms(
   { all, byKey }: RetainedSets,
-  sights: ReadonlyMap<string, KmsKeyStatus>,
+  statuses: ReadonlyMap<string, KmsKeyStatus>,
   alarms: AlarmBoard,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const node of new Set(all.map(nodeOf))) {
-    const needed = [...sights].flatMap(([key, sight]) => {
-      const sets = (byKey.get(key) ?? []).filter((set) => nodeOf(set) === node);
-      return sets.length === 0 ? [] : [{ key, sets, ...sight }];
+  for (const node of new Set(all.map(parseNodeName))) {
+    const needed = [...statuses].flatMap(([key, status]) => {
+      const sets = (byKey.get(key) ?? []).filter((set) => parseNodeName(set) === node);
+      return sets.length === 0 ? [] : [{ key, sets, ...status }];
     });
     const endangered = needed.filter(({ fault }) => fault !== undefined);
     if (endangered.length > 0) {
@@ -63,4 +63,4 @@ async function tell(
   }
 }
 
-const nodeOf = (set: string): string => set.split('/')[0] ?? '';
+const parseNodeName = (set: string): string => set.split('/')[0] ?? '';

@@ -4,16 +4,16 @@ import { defineError, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Http, HttpCall } from '../../io/http.ts';
 import { startAbortTimer } from '../../local/timers.ts';
-import { type Channel, type Notice, NotificationRefused } from './alarm-board.ts';
+import { type Channel, type Notification, NotificationRefused } from './alarm-board.ts';
 
-/** A notice was not accepted. It is sent again later. */
+/** A notification was not accepted. It is sent again later. */
 export const NotificationFailed = defineError('NotificationFailed', 'external');
 
 /** After this time a command is killed. */
-const COMMAND_SECONDS = 60;
+const COMMAND_TIMEOUT_SECONDS = 60;
 
 /** The only variables that a command gets from our environment, which may hold secrets. */
-const PASSED_ON = ['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR'] as const;
+const INHERITED_VARIABLES = ['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR'] as const;
 
 export interface CommandOptions {
   /** Program and arguments, without a shell. */
@@ -23,21 +23,30 @@ export interface CommandOptions {
 }
 
 /**
- * Runs a program with the notice as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _STATE, _NETWORK, _NODE and
- * _WHAT in its environment. It must end within a minute, with exit status 0.
+ * Runs a program with the notification as one line of JSON on its stdin, and as LEDGERHOLD_ALARM, _STATE, _NETWORK, _NODE
+ * and _WHAT in its environment. The program must exit with status 0 within a minute.
  */
-export function commandChannel({ argv: [program = '', ...args], cwd, env }: CommandOptions): Channel {
-  const passedOn = Object.fromEntries(
-    PASSED_ON.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
+export function createCommandChannel({ argv: [program = '', ...args], cwd, env }: CommandOptions): Channel {
+  const inherited = Object.fromEntries(
+    INHERITED_VARIABLES.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])),
   );
   return {
     name: `the command ${program}`,
-    tell: async (notice, signal) => {
-      const overdue = new NotificationFailed(`${program} has not ended after ${COMMAND_SECONDS} s`, CHECK_COMMAND);
-      const limit = startAbortTimer(COMMAND_SECONDS, overdue);
+    send: async (notification, signal) => {
+      const timeout = new NotificationFailed(
+        `${program} has not ended after ${COMMAND_TIMEOUT_SECONDS} s`,
+        CHECK_COMMAND,
+      );
+      const limit = startAbortTimer(COMMAND_TIMEOUT_SECONDS, timeout);
       const giveUp = AbortSignal.any([signal, limit.signal]);
       try {
-        await spawned(program, args, { cwd, env: { ...passedOn, ...described(notice) } }, notice, giveUp);
+        await runNotifyCommand(
+          program,
+          args,
+          { cwd, env: { ...inherited, ...toCommandEnvironment(notification) } },
+          notification,
+          giveUp,
+        );
       } finally {
         limit.clear();
       }
@@ -47,20 +56,20 @@ export function commandChannel({ argv: [program = '', ...args], cwd, env }: Comm
 
 const CHECK_COMMAND = 'Run the command of `notify.command` by hand, with a line of JSON on its stdin.';
 
-const described = ({ alarm, state, network, node, what }: Notice): Record<string, string> => ({
+const toCommandEnvironment = ({ alarm, state, network, node, what }: Notification): Record<string, string> => ({
   LEDGERHOLD_ALARM: alarm,
   LEDGERHOLD_STATE: state,
   LEDGERHOLD_NETWORK: network,
-  // The environment allows no NUL, and about 100 kB in all.
   LEDGERHOLD_NODE: node,
+  // The environment allows no NUL, and about 100 kB in all.
   LEDGERHOLD_WHAT: what.replaceAll('\0', ' ').slice(0, 2000),
 });
 
-async function spawned(
+async function runNotifyCommand(
   program: string,
   args: readonly string[],
   options: { readonly cwd: string; readonly env: Record<string, string> },
-  notice: Notice,
+  notification: Notification,
   signal: AbortSignal,
 ): Promise<void> {
   signal.throwIfAborted();
@@ -68,16 +77,16 @@ async function spawned(
   const kill = () => child.kill('SIGKILL');
   signal.addEventListener('abort', kill, { once: true });
   const ended = Promise.withResolvers<string>();
-  let said = '';
+  let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said = (said + text).slice(-500);
+    stderr = (stderr + text).slice(-500);
   });
   child.on('error', (error) => ended.resolve(error.message));
   // Not `close`: a child of the program may keep stderr open.
-  child.on('exit', (code, by) => ended.resolve(code === 0 ? '' : `it ended with ${by ?? code}: ${said.trim()}`));
+  child.on('exit', (code, by) => ended.resolve(code === 0 ? '' : `it exited with ${by ?? code}: ${stderr.trim()}`));
   // A program need not read its stdin.
   child.stdin.on('error', () => {});
-  child.stdin.end(`${JSON.stringify(notice)}\n`);
+  child.stdin.end(`${JSON.stringify(notification)}\n`);
   const failure = await ended.promise;
   signal.removeEventListener('abort', kill);
   child.stderr.destroy();
@@ -87,7 +96,7 @@ async function spawned(
 
 export interface WebhookOptions {
   readonly url: string;
-  /** Read for each notice, so that a changed secret works at once. */
+  /** Reads the signing secret. Called for each notification, so that a changed secret takes effect at once. */
   readonly secret?: () => Promise<string>;
   readonly http: Http;
   readonly clock: Clock;
@@ -95,32 +104,32 @@ export interface WebhookOptions {
 }
 
 /**
- * Posts the notice as JSON. With a secret, `ledgerhold-signature` is the HMAC-SHA256, in hex, over the value of
+ * Posts the notification as JSON. With a secret, `ledgerhold-signature` is the HMAC-SHA256, in hex, over the value of
  * `ledgerhold-timestamp` (Unix time, seconds), a full stop, and the body.
  */
-export function webhookChannel({ url, secret, http, clock, pause }: WebhookOptions): Channel {
+export function createWebhookChannel({ url, secret, http, clock, pause }: WebhookOptions): Channel {
   return {
     name: 'the webhook',
-    tell: async (notice, signal) => {
-      const body = JSON.stringify(notice);
+    send: async (notification, signal) => {
+      const body = JSON.stringify(notification);
       const key = await secret?.();
-      await calledUntilHeard({ http, pause, url }, signal, () => {
+      await callWithRetry({ http, pause, url }, signal, () => {
         const timestamp = String(Math.floor(clock.now().getTime() / 1000));
         const headers = { 'content-type': 'application/json', 'ledgerhold-timestamp': timestamp };
-        const signature = key === undefined ? {} : { 'ledgerhold-signature': signed(key, timestamp, body) };
+        const signature = key === undefined ? {} : { 'ledgerhold-signature': signWebhookBody(key, timestamp, body) };
         return { method: 'POST', body, headers: { ...headers, ...signature } };
       });
     },
   };
 }
 
-/** The signature of a notice. The receiver computes the same. */
-export const signed = (secret: string, timestamp: string, body: string): string =>
+/** Computes the signature of a webhook call. The receiver computes the same value to verify the call. */
+export const signWebhookBody = (secret: string, timestamp: string, body: string): string =>
   createHmac('sha256', secret).update(`${timestamp}.${body}`).digest('hex');
 
 /** Fetches the URL of a dead man's switch, whose server raises an alarm if no call comes. */
 export const ping = (options: CallOptions, signal: AbortSignal): Promise<void> =>
-  calledUntilHeard(options, signal, () => ({}));
+  callWithRetry(options, signal, () => ({}));
 
 export interface CallOptions {
   readonly url: string;
@@ -129,40 +138,40 @@ export interface CallOptions {
 }
 
 /** Seconds between attempts. Three calls of at most 30 s take at most 96 s in all. */
-const PAUSES = [1, 5] as const;
+const RETRY_DELAYS = [1, 5] as const;
 
-async function calledUntilHeard(
+async function callWithRetry(
   { url, http, pause }: CallOptions,
   signal: AbortSignal,
   call: () => HttpCall,
 ): Promise<void> {
   for (let attempt = 0; ; attempt += 1) {
-    const failure = await failureOf(url, http(url, { ...call(), signal }), signal);
+    const failure = await findCallFailure(url, http(url, { ...call(), signal }), signal);
     if (failure === undefined) return;
-    const seconds = failure.mayHeal ? PAUSES[attempt] : undefined;
+    const seconds = failure.isRetryable ? RETRY_DELAYS[attempt] : undefined;
     if (seconds === undefined) {
-      // Without the path, which is often a secret.
+      // The message leaves out the URL's path, which is often a secret.
       const message = `${new URL(url).origin} did not accept a call: ${failure.why}`;
-      const Failure = failure.mayHeal ? NotificationFailed : NotificationRefused;
+      const Failure = failure.isRetryable ? NotificationFailed : NotificationRefused;
       throw new Failure(message, 'Check the address under `notify`, and that it can be reached from here.');
     }
     await pause(seconds, signal);
   }
 }
 
-async function failureOf(
+async function findCallFailure(
   url: string,
-  answer: ReturnType<Http>,
+  response: ReturnType<Http>,
   signal: AbortSignal,
-): Promise<{ why: string; mayHeal: boolean } | undefined> {
+): Promise<{ why: string; isRetryable: boolean } | undefined> {
   try {
-    const { status } = await answer;
+    const { status } = await response;
     if (status >= 200 && status < 300) return undefined;
-    return { why: `it answered ${status}`, mayHeal: status >= 500 || status === 429 || status === 408 };
+    return { why: `it answered ${status}`, isRetryable: status >= 500 || status === 429 || status === 408 };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
     const { origin, pathname } = new URL(url);
-    return { why: error.message.replaceAll(`${origin}${pathname}`, 'it'), mayHeal: error.kind === 'external' };
+    return { why: error.message.replaceAll(`${origin}${pathname}`, 'it'), isRetryable: error.kind === 'external' };
   }
 }

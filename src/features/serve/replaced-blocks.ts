@@ -1,10 +1,10 @@
 import { describeReplacement, type Replacement } from '../../core/chain/observations.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import type { ServedNode } from './expectation.ts';
+import type { ServedNode } from './node-schedule.ts';
 import type { SlotPorts } from './slot-work.ts';
 
-/** Raises or clears BLOCKS_REPLACED. Leaves it as it is if the vault cannot be read. */
+/** Raises or clears BLOCKS_REPLACED. Leaves the alarm unchanged if the vault cannot be read. */
 export async function checkReplaced(
   { name, findReplacement }: ServedNode,
   { alarms, clock, log }: Pick<SlotPorts, 'alarms' | 'log'> & { readonly clock: Clock },

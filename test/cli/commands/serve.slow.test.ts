@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { signed } from '../../../src/features/serve/notify.ts';
+import { signWebhookBody } from '../../../src/features/serve/notify.ts';
 import { type CliWorld, cliWorld, ended } from '../../support/cli/world.ts';
 import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -117,7 +117,10 @@ notify:
     expect({ status: failed.status, code: failed.json.code }).toEqual({ status: 2, code: 'NO_SUCH_DATABASE' });
     const [call, ...more] = heard();
     expect(more).toEqual([]);
-    expect(call).toMatchObject({ path: '/hook', signature: signed('shared', call?.timestamp ?? '', call?.body ?? '') });
+    expect(call).toMatchObject({
+      path: '/hook',
+      signature: signWebhookBody('shared', call?.timestamp ?? '', call?.body ?? ''),
+    });
     expect(JSON.parse(call?.body ?? '')).toMatchObject({
       alarm: 'RUN_FAILED',
       state: 'raised',

@@ -5,10 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { type OpenRegistry, openRegistry } from '../../../src/features/members/members.ts';
-import { memberTurns } from '../../../src/features/serve/delivery.ts';
-import { loadConfig } from '../../../src/features/shared/config.ts';
+import { createDeliveryRound } from '../../../src/features/serve/delivery.ts';
+import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
 
 let world: ChainCli;
 let now: Date;
@@ -28,19 +29,11 @@ const members = async () => (await world.cli('members', 'list')).json()['members
 async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (registry) => registry) {
   const notes = [] as string[];
   const raised = [] as unknown[];
-  const note = (text: string) => void notes.push(text);
-  const shell = {
-    cwd: world.cwd,
-    env: {},
-    flags: { config: 'ledgerhold.yaml' },
-    clock: { now: () => now },
-    note,
-    signal: AbortSignal.any([]),
-  };
-  const loaded = await loadConfig(shell as never);
+  const loaded = await loadTestContext({ cwd: world.cwd, env: {}, clock: { now: () => now } });
+  const ctx: Context = { ...loaded, report: ({ message }) => void notes.push(message) };
   const alarms = { raise: async (...[name, about]: unknown[]) => raised.push([name, about]), clear: async () => {} };
-  const open = async () => among(await openRegistry(shell, loaded));
-  return { turns: memberTurns({ open, note, alarms: alarms as never }), notes, raised };
+  const open = async () => among(await openRegistry(ctx, ctx));
+  return { turns: createDeliveryRound({ open, ctx, alarms: alarms as never }), notes, raised };
 }
 
 test('serve delivers what it has sealed, tells who is suspended, and serves the others all the same', async () => {

@@ -40,9 +40,9 @@ describe('a vault on the node’s own host', () => {
 describe('doctor’s look at Scan', () => {
   const findings = (scan: string | undefined) => {
     const node = { name: 'validator-1', protocol: 'splice', ...(scan === undefined ? {} : { scan }) };
-    const shell = { signal: AbortSignal.any([]) };
-    const loaded = { path: (name: string) => join(import.meta.dirname, 'nowhere', name) };
-    const context = { nodes: [{ node }], vault: new MemoryVault(), shell, loaded } as unknown as CheckContext;
+    const signal = AbortSignal.any([]);
+    const path = (name: string) => join(import.meta.dirname, 'nowhere', name);
+    const context = { nodes: [{ node }], vault: new MemoryVault(), signal, path } as unknown as CheckContext;
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 

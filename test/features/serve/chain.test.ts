@@ -2,9 +2,9 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { type ChainSettings, findDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { createSchedule } from '../../../src/core/schedule.ts';
-import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
-import type { ServedNode } from '../../../src/features/serve/expectation.ts';
-import { type ServePorts, serve, serveOnce } from '../../../src/features/serve/serve.ts';
+import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
+import type { ServedNode } from '../../../src/features/serve/node-schedule.ts';
+import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
 import { readCurrentSettings, updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -14,7 +14,7 @@ function chainServer(start: string, initial: ChainSettings) {
   const time = new FakeTime(start);
   const vault = new MemoryVault();
   const runs: string[] = [];
-  const notices: Notice[] = [];
+  const notices: Notification[] = [];
   const pings: string[] = [];
   const lines: string[] = [];
   const sealed = new Map<string, Date>();
@@ -23,18 +23,18 @@ function chainServer(start: string, initial: ChainSettings) {
   const node: ServedNode = {
     name: 'consortium',
     schedule: createSchedule(getIntervalSeconds(initial), 'UTC'),
-    goesOn: async () => {
+    findContinuation: async () => {
       const newest = [...sealed.keys()].at(-1);
       return long.runs > 0 && newest !== undefined ? new Date(Date.parse(newest) + 1000) : undefined;
     },
-    expect: async (now) => {
+    readSchedule: async (now) => {
       const settings = await readCurrentSettings(vault, 'consortium', initial);
       const since = settings.since === null ? undefined : new Date(settings.since);
       const every = createSchedule(getIntervalSeconds(settings), 'UTC');
       return { enabled: settings.enabled, schedule: every, slot: findDueSlot(settings, 'UTC', now), since };
     },
   };
-  const tell = async (notice: Notice) => void notices.push(notice);
+  const tell = async (notice: Notification) => void notices.push(notice);
   const ports: ServePorts = {
     steps: {
       isSealed: async (_, slot) => sealed.has(slot),
@@ -46,11 +46,16 @@ function chainServer(start: string, initial: ChainSettings) {
         return { outcome: 'sealed', set: 'consortium/1', verdict: 'proven', unfinished: long.runs > 0 };
       },
     },
-    alarms: alarmBoard({ network: 'acme', clock: time, channels: [{ name: 'test', tell }], warn: () => {} }),
+    alarms: createAlarmBoard({
+      network: 'acme',
+      clock: time,
+      channels: [{ name: 'test', send: tell }],
+      warn: () => {},
+    }),
     clock: time,
     pause: time.pause,
     log: (line: string) => void lines.push(line),
-    provenSince: async (_, since) => [...sealed.values()].find((at) => at >= since),
+    readLastVerifiedTime: async (_, since) => [...sealed.values()].find((at) => at >= since),
     ping: async () => void pings.push(time.now().toISOString()),
   };
   const set = (change: Parameters<typeof updateChainSettings>[3]) =>
@@ -71,7 +76,7 @@ afterEach(() => {
 const served = ({ node, ports }: ReturnType<typeof chainServer>) => {
   const end = new AbortController();
   started.add(end);
-  void serve([node], ports, end.signal).catch(() => {});
+  void runScheduler([node], ports, end.signal).catch(() => {});
 };
 
 describe('serving a chain', () => {
@@ -105,12 +110,12 @@ describe('serving a chain', () => {
     expect(world.runs.slice(3)).toEqual(['11-21T12:00 for 11-21T12:00']);
     const once = chainServer('2026-11-21T06:30Z', { enabled: true, timesADay: 4 });
     once.long.runs = 2;
-    expect(await serveOnce([once.node], once.ports, AbortSignal.any([]))).toHaveLength(2);
+    expect(await runSchedulerOnce([once.node], once.ports, AbortSignal.any([]))).toHaveLength(2);
   });
 
   test('once leaves out a chain of which nothing is due', async () => {
     const world = chainServer('2026-11-21T07:00Z', { enabled: false, timesADay: 4 });
-    const once = () => serveOnce([world.node], world.ports, AbortSignal.any([]));
+    const once = () => runSchedulerOnce([world.node], world.ports, AbortSignal.any([]));
     expect(await once()).toEqual([]);
     await world.set({ enabled: true });
     expect(await once()).toEqual([]);

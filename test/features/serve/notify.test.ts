@@ -3,18 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import {
-  alarmBoard,
   type Channel,
+  createAlarmBoard,
   type KnownAlarms,
-  type Notice,
+  type Notification,
   NotificationRefused,
 } from '../../../src/features/serve/alarm-board.ts';
 import {
-  commandChannel,
+  createCommandChannel,
+  createWebhookChannel,
   NotificationFailed,
   ping,
-  signed,
-  webhookChannel,
+  signWebhookBody,
 } from '../../../src/features/serve/notify.ts';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
@@ -26,7 +26,7 @@ import { failureOf } from '../../support/said.ts';
 
 const START = '2026-11-21T04:00:00Z';
 const signal = new AbortController().signal;
-const notice: Notice = {
+const notice: Notification = {
   format: 'ledgerhold/notice/1',
   network: 'net',
   node: 'a',
@@ -48,7 +48,11 @@ afterAll(() => rm(dir, { recursive: true, force: true }));
 async function program(name: string, code: string) {
   const file = join(dir, `${name}.mjs`);
   await writeFile(file, code);
-  return commandChannel({ argv: [process.execPath, file], cwd: dir, env: { ...process.env, SECRET: 'sentinel' } });
+  return createCommandChannel({
+    argv: [process.execPath, file],
+    cwd: dir,
+    env: { ...process.env, SECRET: 'sentinel' },
+  });
 }
 
 describe('a notifying command', () => {
@@ -56,7 +60,7 @@ describe('a notifying command', () => {
     const code = `import { readFileSync, writeFileSync } from 'node:fs';
       const { SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT } = process.env;
       writeFileSync('told', JSON.stringify({ stdin: JSON.parse(readFileSync(0, 'utf8')), SECRET, LEDGERHOLD_ALARM, LEDGERHOLD_WHAT }));`;
-    await (await program('tells', code)).tell(notice, signal);
+    await (await program('tells', code)).send(notice, signal);
     expect(JSON.parse(await readFile(join(dir, 'told'), 'utf8'))).toEqual({
       stdin: notice,
       LEDGERHOLD_ALARM: 'RUN_FAILED',
@@ -66,17 +70,17 @@ describe('a notifying command', () => {
 
   test('that fails, is missing, or does not read is told apart from one that has told', async () => {
     const failing = await program('fails', `console.error('no mail server'); process.exitCode = 3;`);
-    await expect(failing.tell(notice, signal)).rejects.toThrow('it ended with 3');
-    const missing = commandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });
-    await expect(missing.tell(notice, signal)).rejects.toThrow(NotificationFailed);
-    await (await program('deaf', 'process.exitCode = 0;')).tell({ ...notice, what: 'x'.repeat(200_000) }, signal);
+    await expect(failing.send(notice, signal)).rejects.toThrow('it ended with 3');
+    const missing = createCommandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });
+    await expect(missing.send(notice, signal)).rejects.toThrow(NotificationFailed);
+    await (await program('deaf', 'process.exitCode = 0;')).send({ ...notice, what: 'x'.repeat(200_000) }, signal);
   });
 
   test('is killed when everything ends, even if it has left a child behind', async () => {
     const code = `import { spawn } from 'node:child_process';
       spawn(process.execPath, ['-e', 'setTimeout(() => {}, 3000)'], { stdio: 'inherit' });`;
     const controller = new AbortController();
-    const telling = (await program('hangs', code)).tell(notice, controller.signal);
+    const telling = (await program('hangs', code)).send(notice, controller.signal);
     setTimeout(() => controller.abort(new Error('over')), 300);
     await expect(telling).rejects.toThrow('over');
   });
@@ -103,33 +107,35 @@ describe('a webhook', () => {
   test('gets the notice as JSON, signed together with its time', async () => {
     const { calls, options, server } = await receiver(204);
     await using _ = server;
-    await webhookChannel({ ...options, secret: async () => 'shared' }).tell(notice, signal);
+    await createWebhookChannel({ ...options, secret: async () => 'shared' }).send(notice, signal);
     const [{ headers, body } = { headers: {}, body: '' }] = calls;
     expect(JSON.parse(body)).toEqual(notice);
     const timestamp = String(Date.parse(START) / 1000);
     expect(headers).toMatchObject({ 'content-type': 'application/json', 'ledgerhold-timestamp': timestamp });
-    expect(headers['ledgerhold-signature']).toBe(signed('shared', timestamp, body));
+    expect(headers['ledgerhold-signature']).toBe(signWebhookBody('shared', timestamp, body));
     // echo -n '1.{}' | openssl dgst -sha256 -hmac shared
-    expect(signed('shared', '1', '{}')).toBe('4df96c9d351831861e0eecb4322c5cdf1db41aa13137d5ed7718562ee2bab403');
+    expect(signWebhookBody('shared', '1', '{}')).toBe(
+      '4df96c9d351831861e0eecb4322c5cdf1db41aa13137d5ed7718562ee2bab403',
+    );
   });
 
   test('is called again when it may heal, three times in all, and not when it will not', async () => {
     const heals = await receiver(503, 200);
     await using _ = heals.server;
-    await webhookChannel(heals.options).tell(notice, signal);
+    await createWebhookChannel(heals.options).send(notice, signal);
     expect(heals.calls).toHaveLength(2);
     expect(heals.calls[0]?.headers['ledgerhold-signature']).toBeUndefined();
 
     const down = await receiver(500);
     await using __ = down.server;
-    const failure = await failureOf(webhookChannel(down.options).tell(notice, signal));
+    const failure = await failureOf(createWebhookChannel(down.options).send(notice, signal));
     expect(failure).toBeInstanceOf(NotificationFailed);
     expect(`${failure.message} ${failure.stack}`).not.toContain('a-secret-path');
     expect(down.waits).toEqual([1, 5]);
 
     const gone = await receiver(410);
     await using ___ = gone.server;
-    const refusal = await failureOf(webhookChannel(gone.options).tell(notice, signal));
+    const refusal = await failureOf(createWebhookChannel(gone.options).send(notice, signal));
     expect(refusal).toBeInstanceOf(NotificationRefused);
     expect(refusal.message).toContain('it answered 410');
     expect(gone.calls).toHaveLength(1);
@@ -145,23 +151,32 @@ describe('a webhook', () => {
 
 describe('the board of alarms', () => {
   /** A channel that tells nobody while it is down, and never takes a notice of the node `refused`. */
-  function board(untold?: ValueStore<readonly Notice[]>, known?: Parameters<typeof alarmBoard>[0]['known']) {
+  function board(
+    untold?: ValueStore<readonly Notification[]>,
+    known?: Parameters<typeof createAlarmBoard>[0]['known'],
+  ) {
     const told: string[] = [];
     const state = { down: false, calls: 0 };
     const time = new FakeTime(START);
     const channel: Channel = {
       name: 'test',
-      tell: async ({ alarm, node, state: now, what }) => {
+      send: async ({ alarm, node, state: now, what }) => {
         state.calls += 1;
         if (node === 'refused') throw new NotificationRefused('it answered 413', 'send less');
         if (state.down || node === 'poison') throw new NotificationFailed('down', 'wait');
         told.push(`${node} ${alarm} ${now} ${what}`);
       },
-      ...(untold && { untold }),
+      ...(untold && { unsent: untold }),
     };
     const warnings: string[] = [];
     const warn = (line: string) => void warnings.push(line);
-    const alarms = alarmBoard({ network: 'net', clock: time, channels: [channel], warn, ...(known && { known }) });
+    const alarms = createAlarmBoard({
+      network: 'net',
+      clock: time,
+      channels: [channel],
+      warn,
+      ...(known && { known }),
+    });
     return { alarms, told, state, warnings, time, aMinuteLater: () => time.pass('2026-11-21T04:01:00Z') };
   }
 
@@ -194,7 +209,7 @@ describe('the board of alarms', () => {
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
     expect(told).toEqual([]);
-    expect(warnings[1]).toBe('test did not accept a notice, which is sent again later: a: RUN_FAILED raised: down');
+    expect(warnings[1]).toBe('test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down');
     // One that hangs is not waited for again and again.
     expect(state.calls).toBe(1);
     state.down = false;
@@ -204,7 +219,7 @@ describe('the board of alarms', () => {
   });
 
   test('tells at the next start what could not be told, before anything newer, and once', async () => {
-    const untold = createJsonStore<readonly Notice[]>(join(dir, 'kept', 'untold.json'));
+    const untold = createJsonStore<readonly Notification[]>(join(dir, 'kept', 'untold.json'));
     const first = board(untold);
     first.state.down = true;
     await first.alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -222,7 +237,7 @@ describe('the board of alarms', () => {
   test('says so where nothing can be kept for the next start, and goes on', async () => {
     await writeFile(join(dir, 'file'), '');
     const { alarms, told, warnings, state, aMinuteLater } = board(
-      createJsonStore<readonly Notice[]>(join(dir, 'file', 'untold.json')),
+      createJsonStore<readonly Notification[]>(join(dir, 'file', 'untold.json')),
     );
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -241,7 +256,7 @@ describe('the board of alarms', () => {
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
     expect(told).toEqual(['a RUN_FAILED raised down', 'a RUN_FAILED cleared sealed']);
-    const refused = 'test refused a notice, which is not sent again: refused: RUN_FAILED raised: it answered 413';
+    const refused = 'test refused a notification, which is not sent again: refused: RUN_FAILED raised: it answered 413';
     expect(warnings.filter((line) => line === refused)).toHaveLength(1);
   });
 
@@ -259,7 +274,7 @@ describe('the board of alarms', () => {
     await time.pass('2026-11-21T06:05:00Z');
     await alarms.flush(signal);
     expect(told).toEqual(['a RUN_FAILED raised down']);
-    expect(warnings.at(-1)).toBe('test refused a notice, which is not sent again: poison: RUN_FAILED raised: down');
+    expect(warnings.at(-1)).toBe('test refused a notification, which is not sent again: poison: RUN_FAILED raised: down');
   });
 
   test('tells a lasting fault once, however often it is started, and then its end', async () => {
@@ -286,7 +301,7 @@ describe('the board of alarms', () => {
     });
     for (const node of ['a', 'b']) await alarms.raise('RUN_FAILED', node, '1', { what: 'down' }, signal);
     expect(told).toHaveLength(2);
-    expect(warnings.filter((line) => line.includes('may send the same notices again'))).toHaveLength(1);
+    expect(warnings.filter((line) => line.includes('may send the same notifications again'))).toHaveLength(1);
   });
 
   test('tells the end of what was raised before a restart, and not its beginning again', async () => {

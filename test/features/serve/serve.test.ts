@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { createSchedule } from '../../../src/core/schedule.ts';
-import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
-import { type ServePorts, serve, serveOnce } from '../../../src/features/serve/serve.ts';
-import type { RunEnd, SlotSteps } from '../../../src/features/serve/slot-work.ts';
+import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
+import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
+import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
 import { findNewestVerifiedSet, isSealed } from '../../../src/vault/sets/newest.ts';
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
@@ -12,13 +12,13 @@ import { newKeys, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
 const HOUR = 3600;
 const node = (name: string, hours = 4) => ({ name, schedule: createSchedule(hours * HOUR, 'UTC') });
-const sealed = (set: string): RunEnd => ({ outcome: 'sealed', set, verdict: 'proven' });
+const sealed = (set: string): RunResult => ({ outcome: 'sealed', set, verdict: 'proven' });
 
 /** A server over steps that succeed, unless a test gives others. All that it does is written down with its time. */
 function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<ServePorts> = {}) {
   const time = new FakeTime(start);
   const done: string[] = [];
-  const notices: Notice[] = [];
+  const notices: Notification[] = [];
   const mark = (what: string) => done.push(`${time.now().toISOString().slice(5, 16)} ${what}`);
   const sealedSlots = new Map<string, Date>();
   const steps: SlotSteps = {
@@ -39,15 +39,20 @@ function server(start: string, given: Partial<SlotSteps> = {}, more: Partial<Ser
       return end;
     },
   };
-  const tell = async (notice: Notice) => void notices.push(notice);
-  const alarms = alarmBoard({ network: 'net', clock: time, channels: [{ name: 'test', tell }], warn: () => {} });
+  const tell = async (notice: Notification) => void notices.push(notice);
+  const alarms = createAlarmBoard({
+    network: 'net',
+    clock: time,
+    channels: [{ name: 'test', send: tell }],
+    warn: () => {},
+  });
   const ports: ServePorts = {
     steps,
     alarms,
     clock: time,
     pause: time.pause,
     log: () => {},
-    provenSince: async (name, since) =>
+    readLastVerifiedTime: async (name, since) =>
       [...sealedSlots].findLast(([key, at]) => key.startsWith(`${name} `) && at >= since)?.[1],
     ping: async () => void mark('ping'),
     ...more,
@@ -66,14 +71,14 @@ afterEach(() => {
 function start(nodes: ReturnType<typeof node>[], ports: ServePorts) {
   const controller = new AbortController();
   abort.add(controller);
-  const over = serve(nodes, ports, controller.signal).catch((error: unknown) => error);
+  const over = runScheduler(nodes, ports, controller.signal).catch((error: unknown) => error);
   return { over, end: (reason: Error) => controller.abort(reason) };
 }
 
 describe('serving', () => {
   test('looks at the replication every five minutes', async () => {
     const looks = [[], ['x'], ['x'], ['x'], ['x'], []];
-    const replication = async () => [{ node: 'a', wrong: looks.shift() ?? [] }];
+    const replication = async () => [{ node: 'a', problems: looks.shift() ?? [] }];
     const { time, ports, told } = server('2026-11-21T06:30Z', {}, { replication });
     start([node('a')], ports);
     await time.pass('2026-11-21T06:50Z');
@@ -108,7 +113,7 @@ describe('serving', () => {
 
   test('tries a failed slot again, more and more seldom, until the next one is due; says so once and tells the recovery', async () => {
     let failing = true;
-    const backup = async (): Promise<RunEnd> => {
+    const backup = async (): Promise<RunResult> => {
       if (failing) throw new TypeError('the database is down');
       return sealed('a/1');
     };
@@ -173,7 +178,7 @@ describe('serving', () => {
   test('runs a node once at a time, and no more than two nodes side by side', async () => {
     const running = new Set<string>();
     let most = 0;
-    const backup = async (name: string): Promise<RunEnd> => {
+    const backup = async (name: string): Promise<RunResult> => {
       expect(running.has(name)).toBe(false);
       most = Math.max(most, running.add(name).size);
       await time.pause(5 * HOUR);
@@ -200,7 +205,7 @@ describe('serving', () => {
 
   test('ends when it is told to: the run is aborted and awaited, and that is no alarm', async () => {
     const ended: string[] = [];
-    const backup = async (_: string, __: string, signal: AbortSignal): Promise<RunEnd> => {
+    const backup = async (_: string, __: string, signal: AbortSignal): Promise<RunResult> => {
       await time.pause(HOUR, signal).catch(() => ended.push('captures aborted'));
       ended.push('lease failed');
       throw new Error('the run was given up');
@@ -217,7 +222,7 @@ describe('serving', () => {
 
   test('looks again when somebody else is at a slot, and calls that no failure', async () => {
     let turn = 0;
-    const backup = async (): Promise<RunEnd> => (++turn < 3 ? { outcome: 'running' } : { outcome: 'already' });
+    const backup = async (): Promise<RunResult> => (++turn < 3 ? { outcome: 'running' } : { outcome: 'already' });
     const { time, ports, runs, notices } = server('2026-11-21T04:00Z', { backup });
     start([node('a')], ports);
     await time.pass('2026-11-21T04:30Z');
@@ -227,7 +232,7 @@ describe('serving', () => {
 
   test('raises RPO_EXCEEDED once when no proven set is young enough, also while a run hangs, and clears it', async () => {
     let hangs = false;
-    const backup = async (name: string): Promise<RunEnd> => {
+    const backup = async (name: string): Promise<RunResult> => {
       if (hangs) await time.pause(7 * HOUR);
       return sealed(`${name}/1`);
     };
@@ -243,7 +248,7 @@ describe('serving', () => {
   });
 
   test('does not ping while anything is wrong with any node', async () => {
-    const backup = async (name: string): Promise<RunEnd> => {
+    const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
     };
@@ -309,12 +314,12 @@ describe('a set without the node’s identities', () => {
 
 describe('serving once', () => {
   test('does what is due for every node, tells what failed, and ends', async () => {
-    const backup = async (name: string): Promise<RunEnd> => {
+    const backup = async (name: string): Promise<RunResult> => {
       if (name === 'b') throw new Error('down');
       return sealed('a/1');
     };
     const { ports, told } = server('2026-11-21T06:30Z', { backup });
-    const ends = await serveOnce([node('a'), node('b')], ports, new AbortController().signal);
+    const ends = await runSchedulerOnce([node('a'), node('b')], ports, new AbortController().signal);
     expect(ends).toMatchObject([
       { node: 'a', slot: '2026-11-21T04:00:00Z', end: { state: 'done', run: { outcome: 'sealed' } } },
       { node: 'b', slot: '2026-11-21T04:00:00Z', end: { state: 'failed', errors: [{ message: 'down' }] } },
@@ -324,7 +329,7 @@ describe('serving once', () => {
 
   test('raises RPO_EXCEEDED if runs fail for too long after a set, and ends it, each in a process of its own', async () => {
     let failing = true;
-    const backup = async (): Promise<RunEnd> => {
+    const backup = async (): Promise<RunResult> => {
       if (failing) throw new Error('down');
       return sealed('a/1');
     };
@@ -332,7 +337,7 @@ describe('serving once', () => {
     const hourly = async (until: string) => {
       for (let at = time.now().getTime(); at <= Date.parse(until); at += HOUR * 1000) {
         await time.pass(new Date(at).toISOString());
-        await serveOnce([node('a')], ports, new AbortController().signal);
+        await runSchedulerOnce([node('a')], ports, new AbortController().signal);
       }
     };
     const aged = () => told().filter((line) => line.includes('RPO_EXCEEDED'));
@@ -357,7 +362,7 @@ describe('serving once', () => {
     };
     const { ports } = server('2026-11-21T06:30Z', {}, { ping });
     const nodes = ['a', 'b', 'c', 'd'].map((name) => node(name));
-    expect(await serveOnce(nodes, ports, new AbortController().signal)).toHaveLength(4);
+    expect(await runSchedulerOnce(nodes, ports, new AbortController().signal)).toHaveLength(4);
     expect(pings).toBe(1);
   });
 
@@ -369,7 +374,7 @@ describe('serving once', () => {
       else throw new TypeError('a bug');
     };
     const { time, ports } = server('2026-11-21T06:30Z', {}, { deliver });
-    const ended = serve([node('a')], ports, AbortSignal.any([])).catch((error: unknown) => error);
+    const ended = runScheduler([node('a')], ports, AbortSignal.any([])).catch((error: unknown) => error);
     await time.pass('2026-11-21T08:30Z');
     expect(await ended).toEqual(new TypeError('a bug'));
   });

@@ -2,12 +2,10 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
-import { slotSteps } from '../../../src/features/serve/steps.ts';
-import { loadConfig } from '../../../src/features/shared/config.ts';
-import { openVault } from '../../../src/features/shared/vaults.ts';
+import { createSlotSteps } from '../../../src/features/serve/steps.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type Topology, topology } from '../../support/sets/topology.ts';
 
@@ -115,19 +113,8 @@ nodes:
     const old = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const { signal } = new AbortController();
-    const shell: CliContext = {
-      flags: { config: 'ledgerhold.yaml', json: false, quiet: true },
-      cwd: folder,
-      env: env(),
-      signal,
-      clock: { now: () => new Date() },
-      note: () => {},
-      warn: () => {},
-      redraw: async () => true,
-      progress: () => Promise.reject(new Error('retention has no bars')),
-    };
-    const loaded = await loadConfig(shell);
-    const { retain } = await slotSteps({ shell, loaded, vault: await openVault(loaded.config.vault, loaded.path) });
+    const ctx = await loadTestContext({ cwd: folder, env: env(), signal });
+    const { retain } = await createSlotSteps({ ...ctx, vault: await ctx.openVault() });
     await writeFile(inCluster('locked'), '');
     await expect(retain('sv-1', signal)).rejects.toThrow('is forbidden');
     expect(await snapshots()).toHaveLength(old.length + 1);

@@ -1,68 +1,34 @@
 import { type Command, Option } from 'commander';
-import { fileNouns } from '../../../features/backup/chain/backup.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
-import { VAULT_OPTION, type VaultFlag, vaultMeant } from '../../../features/shared/vaults.ts';
-import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import { listVaultNodes } from '../../../vault/manifests.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { readChainHistory } from '../../../features/status/history/history.ts';
+import { HistoryJson, toHistoryJson } from '../../../features/status/history/json.ts';
+import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../features/status/history/kaleido-json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { historyText } from '../../render/chain/history.ts';
-import { kaleidoHistory } from '../../render/chain/kaleido.ts';
+import { loadVaultContext } from '../../context.ts';
+import { VAULT_OPTION } from '../../options.ts';
+import { formatHistory } from '../../render/chain/history.ts';
 
-interface Options extends VaultFlag {
+interface Options extends Pick<VaultAccess, 'vault'> {
   readonly node?: string;
   readonly format?: 'kaleido' | 'jsonl';
 }
 
 export function define(command: Command, act: HandlerFactory): void {
   command
-    .option('--node <name>', 'where the vault has several chains')
-    .addOption(new Option('--format <format>', 'for programs, on stdout').choices(['kaleido', 'jsonl']))
+    .option('--node <name>', 'the chain, if the vault has several')
+    .addOption(new Option('--format <format>', 'print in a machine-readable format').choices(['kaleido', 'jsonl']))
     .option(...VAULT_OPTION)
-    .action(act<Options>(history));
+    .action(act<Options>(runHistory));
 }
 
-/** Lists the files of a chain from genesis on. Proves nothing: `verify` does that. */
-export async function history(shell: CliContext, options: Options): Promise<CommandResult> {
-  const vault = await vaultMeant(shell, options);
-  const node = chainNamed(options.node, await listVaultNodes(vault, 'chain'), vault.url);
-  const found = await readHistory(vault, node);
-  return {
-    exit: 0,
-    code: found.entries.length === 0 ? 'NO_HISTORY' : 'HISTORY',
-    data: nounsOf(node, vault.url, found, options.format),
-    text: textOf(node, vault.url, found, options.format),
-    isDocument: options.format !== undefined,
-  };
-}
-
-/** The named chain, else the only one. Rejects for a wrong name, which would look like a chain without files. */
-function chainNamed(named: string | undefined, nodes: readonly string[], url: string): string {
-  if (named !== undefined && nodes.includes(named)) return named;
-  if (named !== undefined && nodes.length > 0) {
-    throw new UsageError(`${url} has no chain ${named}`, `It has ${nodes.join(', ')}.`);
+async function runHistory(cli: CliContext, options: Options): Promise<CommandResult> {
+  const { format } = options;
+  const history = await readChainHistory(await loadVaultContext(cli, options), options);
+  const common = { exit: 0, code: history.status, isDocument: format !== undefined } as const;
+  if (format === 'kaleido') {
+    const data = toKaleidoHistoryJson(history);
+    return { ...common, data, schema: KaleidoHistoryJson, text: JSON.stringify(data, undefined, 2).split('\n') };
   }
-  const [only, another] = nodes;
-  if (only !== undefined && another === undefined) return only;
-  if (only === undefined) {
-    throw new UsageError(`${url} has no chain`, 'Back one up first: `ledgerhold backup --node NAME`.');
-  }
-  throw new UsageError(`${url} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
-}
-
-function nounsOf(node: string, vault: string, found: History, format: Options['format']): Record<string, unknown> {
-  if (format === 'kaleido') return { ...kaleidoHistory(found) };
-  const files = found.entries.map(({ record, seq, canonical }) => ({
-    seq,
-    canonical,
-    slot: record.value.slot,
-    exportedAt: record.value.exportedAt,
-    ...fileNouns(record.value),
-  }));
-  return { vault, node, head: found.head?.value.head ?? null, files };
-}
-
-function textOf(node: string, vault: string, found: History, format: Options['format']): string[] {
-  if (format === 'kaleido') return JSON.stringify(kaleidoHistory(found), undefined, 2).split('\n');
-  if (format === 'jsonl') return getCanonicalRecords(found).map((record) => JSON.stringify(record));
-  return historyText(node, vault, found);
+  const text = format === 'jsonl' ? history.canonical.map((record) => JSON.stringify(record)) : formatHistory(history);
+  return { ...common, data: toHistoryJson(history), schema: HistoryJson, text };
 }

@@ -1,14 +1,15 @@
 import type { Command } from 'commander';
-import type { Vault } from '../../../core/vault.ts';
-import { signaturesExit, signaturesOf } from '../../../features/backup/signatures.ts';
-import { PUBLIC_KEY_OPTION, type TrustFlags } from '../../../features/shared/trust.ts';
-import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
-import { isReadable, listSets, listVaultNodes, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { SetListJson, toSetListJson } from '../../../features/status/sets/json.ts';
+import { listVaultSets } from '../../../features/status/sets/list.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadVaultContext } from '../../context.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
-import { noSetsText, setBrief, setsText, unreadableBrief } from '../../render/sets/sets.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { formatSetList } from '../../render/sets/sets.ts';
+import { getSignatureExitCode } from './signature-exit.ts';
 
-interface Options extends TrustFlags {
+interface Options extends VaultAccess {
   readonly node?: string;
 }
 
@@ -17,30 +18,17 @@ export function define(command: Command, act: HandlerFactory): void {
     .option('--node <name>', 'only this node')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
-    .action(act<Options>(sets));
+    .action(act<Options>(runSets));
 }
 
-export async function sets(shell: CliContext, options: Options): Promise<CommandResult> {
-  const vault = await vaultMeant(shell, options);
-  const found = await setsIn(vault, options.node === undefined ? await listVaultNodes(vault) : [options.node]);
-  const signatures = await signaturesOf(shell, options, vault, found.filter(isReadable));
-  const faults = found.flatMap((set) => (isReadable(set) ? [] : [getExitCode(set.fault)]));
-  const exit = pickWorstExitCode([signaturesExit(signatures), ...faults]);
-  const brief = (set: StoredSet | UnreadableSet) =>
-    isReadable(set) ? setBrief(set, signatures?.get(set.id)) : unreadableBrief(set);
+async function runSets(cli: CliContext, options: Options): Promise<CommandResult> {
+  const list = await listVaultSets(await loadVaultContext(cli, options), options);
+  const exits = list.sets.map((set) => ('fault' in set ? getExitCode(set.fault) : getSignatureExitCode(set.signature)));
   return {
-    exit,
-    code: exit === 1 ? 'DAMAGED' : found.length === 0 ? 'NO_SETS' : 'SETS',
-    data: { vault: vault.url, sets: found.map(brief) },
-    text:
-      found.length === 0
-        ? noSetsText(vault.url, await listVaultNodes(vault, 'chain'))
-        : setsText(found, vault.url, shell.clock.now(), signatures),
+    exit: pickWorstExitCode(exits),
+    code: list.status,
+    data: toSetListJson(list),
+    schema: SetListJson,
+    text: formatSetList(list, cli.clock.now()),
   };
-}
-
-async function setsIn(vault: Vault, nodes: readonly string[]): Promise<(StoredSet | UnreadableSet)[]> {
-  const found: (StoredSet | UnreadableSet)[] = [];
-  for (const node of nodes) for await (const set of listSets(vault, node)) found.push(set);
-  return found;
 }

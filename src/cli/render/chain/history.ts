@@ -1,22 +1,24 @@
+import { formatCount } from '../../../core/format-count.ts';
 import { formatBytes, formatTable } from '../../../features/shared/format.ts';
-import { getCanonicalRecords, type History } from '../../../vault/chain/history.ts';
+import type { ChainHistory } from '../../../features/status/history/history.ts';
 
-export function historyText(node: string, vault: string, found: History): string[] {
-  const files = getCanonicalRecords(found);
+export function formatHistory(history: ChainHistory): string[] {
+  const { node, vault, entries, canonical: files } = history;
   const bytes = files.reduce((sum, { file }) => sum + file.size, 0);
-  const left = found.entries.length - files.length;
-  const head = found.head?.value.head;
+  const orphaned = entries.length - files.length;
+  const orphanedText = orphaned === 0 ? '' : `; ${orphaned} no longer part of the chain`;
+  const head = history.head?.value.head;
   return [
     `${node}, in ${vault}`,
     ...formatTable(
-      found.entries.map(({ record: { value }, canonical }) => [
+      entries.map(({ record: { value }, canonical }) => [
         `  ${value.file.name}`,
-        `${value.end.number - value.start.number + 1} blocks`,
+        formatCount(value.end.number - value.start.number + 1, 'block'),
         formatBytes(value.file.size),
         canonical ? '' : 'no longer part of the chain',
       ]),
     ),
-    `${files.length} files, ${formatBytes(bytes)}${left === 0 ? '' : `; ${left} no longer part of the chain`}`,
+    `${formatCount(files.length, 'file')}, ${formatBytes(bytes)}${orphanedText}`,
     ...(head === null || head === undefined ? [] : [`ends with block ${head.number}, ${head.hash}`]),
   ];
 }

@@ -1,32 +1,7 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import type { ChainBackupPlan } from '../../../features/status/plan/plan.ts';
 
-export interface ChainPlan {
-  readonly node: EthereumNode;
-  readonly everySeconds: number;
-  /** The first block that the next run exports. */
-  readonly next: number;
-}
-
-export function chainPlanNouns({ node, everySeconds, next }: ChainPlan): object {
-  const { name, client, agreement, confirmations, blocksPerFile, compression } = node;
-  const validators = node.validators.map((each) => each.name);
-  return {
-    node: name,
-    protocol: node.protocol,
-    client,
-    everySeconds,
-    rpoSeconds: everySeconds,
-    next,
-    validators,
-    agreement,
-    confirmations,
-    blocksPerFile,
-    compression,
-  };
-}
-
-export function chainPlanText({ node, everySeconds, next }: ChainPlan): string[] {
+export function formatChainPlan({ node, everySeconds, next }: ChainBackupPlan): string[] {
   const { name, client, agreement, confirmations, blocksPerFile, compression, validators } = node;
   const who = validators.map((each) => each.name).join(', ');
   const needed = agreement === 'all' ? 'all of' : `${agreement} of`;

@@ -1,80 +1,46 @@
+import { formatCount } from '../../../core/format-count.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { Signature } from '../../../features/backup/signatures.ts';
 import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
-import { isReadable, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
-import { identitiesNoun } from './identities.ts';
+import type { ListedSet, SetList } from '../../../features/status/sets/list.ts';
 
-/** A set in a list for programs. */
-export function setBrief({ id, manifest, tombstone }: StoredSet, signature?: Signature): object {
-  const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
-  return {
-    set: id,
-    node,
-    seq,
-    slot,
-    fence,
-    reason,
-    sealedAt,
-    verdict: verdict.status,
-    state: tombstone === undefined ? 'kept' : 'expired',
-    bytes: getSetBytes(manifest.value),
-    components: components.map(({ component }) => component),
-    manifest: manifest.sha256,
-    ...identitiesNoun(manifest.value),
-    ...(signature === undefined ? {} : { signature }),
-  };
-}
+const HEADER = ['SET', 'SLOT', 'SEALED', 'RECORDED', 'SIZE', 'REASON', 'SIGNATURE'];
 
-/** An unreadable set in a list for programs: it is damaged, or has the format of a newer version. */
-export function unreadableBrief({ id, fault }: UnreadableSet): object {
-  const [node, seq] = id.split('/');
-  return { set: id, node, seq: Number(seq), state: unreadableState(fault), error: fault.message };
-}
-
-const unreadableState = ({ kind }: UnreadableSet['fault']) => (kind === 'violation' ? 'damaged' : 'unreadable');
-
-/** The text for a vault without sets. It may have chains. */
-export const noSetsText = (url: string, chains: readonly string[]): string[] =>
-  chains.length === 0
-    ? [`No sets in ${url} yet. Take the first with \`ledgerhold backup\`.`]
-    : [`No sets in ${url}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`];
-
-export function setsText(
-  sets: readonly (StoredSet | UnreadableSet)[],
-  url: string,
-  now: Date,
-  signatures?: ReadonlyMap<string, Signature>,
-): string[] {
-  const rows = sets.map((set) =>
-    isReadable(set)
-      ? [...rowOf(set, now), ...(signatures === undefined ? [] : [signatures.get(set.id) ?? ''])]
-      : [set.id, '-', '-', unreadableState(set.fault), '-', '-', ...(signatures === undefined ? [] : ['-'])],
-  );
-  const noun = sets.length === 1 ? '1 set' : `${sets.length} sets`;
+export function formatSetList(list: SetList, now: Date): string[] {
+  const { vault, sets } = list;
+  if (sets.length === 0) return [formatNoSets(list)];
+  const rows = [HEADER, ...sets.map((set) => buildRow(set, now))];
   return [
-    ...formatTable([[...HEAD, ...(signatures === undefined ? [] : ['SIGNATURE'])], ...rows]),
+    ...formatTable(list.areSignaturesChecked ? rows : rows.map((row) => row.slice(0, -1))),
     '',
-    ...sets.flatMap((set) => (isReadable(set) ? [] : [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`])),
-    `${noun} in ${url}. This list is not verified: \`ledgerhold verify\` does that.`,
+    ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`] : [])),
+    `${formatCount(sets.length, 'set')} in ${vault}. This list is not verified: \`ledgerhold verify\` does that.`,
   ];
 }
 
-const rowOf = ({ id, manifest: { value }, tombstone }: StoredSet, now: Date): string[] => [
-  id,
-  value.slot,
-  formatAge(value.sealedAt, now),
-  tombstone === undefined ? `${value.verdict.status}${lacks(value)}` : 'expired',
-  formatBytes(getSetBytes(value)),
-  value.reason,
-];
+const formatNoSets = ({ vault, chains }: SetList): string =>
+  chains.length === 0
+    ? `No sets in ${vault} yet. Take the first with \`ledgerhold backup\`.`
+    : `No sets in ${vault}. It has the history of ${chains.join(', ')}: \`ledgerhold history\` lists the files.`;
 
-/** The verdict in a few words. `show` has the reasons. */
-function lacks(manifest: Manifest): string {
+function buildRow(set: ListedSet, now: Date): string[] {
+  if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];
+  const { value } = set.manifest;
+  return [
+    set.id,
+    value.slot,
+    formatAge(value.sealedAt, now),
+    set.state === 'expired' ? 'expired' : `${value.verdict.status}${formatIdentitiesNote(value)}`,
+    formatBytes(getSetBytes(value)),
+    value.reason,
+    set.signature ?? '',
+  ];
+}
+
+/** A short note if the set has no identities. `show` gives the reason. */
+function formatIdentitiesNote(manifest: Manifest): string {
   const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return '';
   return absence.absent === 'missing' ? ', no identities' : ', identities elsewhere';
 }
-
-const HEAD = ['SET', 'SLOT', 'SEALED', 'ATTESTED', 'SIZE', 'REASON'];

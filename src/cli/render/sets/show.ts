@@ -2,27 +2,12 @@ import { findIdentitiesAbsence, isAbsence, isAbsenceField } from '../../../core/
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
-import type { Signature } from '../../../features/backup/signatures.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import type { readReceipts, StoredSet } from '../../../vault/manifests.ts';
+import type { SetDetails } from '../../../features/status/sets/details.ts';
 import { identitiesRows } from './identities.ts';
-import { setBrief } from './sets.ts';
 
-type Receipts = ReadonlyMap<string, Awaited<ReturnType<typeof readReceipts>>>;
-
-/** A set for programs: the signed manifest and the stored receipts. */
-export function showNouns(set: StoredSet, receipts: Receipts, signature?: Signature): Record<string, unknown> {
-  return {
-    ...setBrief(set, signature),
-    signed: set.manifest.value,
-    receipts: Object.fromEntries(
-      [...receipts].map(([component, { start, end }]) => [component, { start: start?.value, end: end?.value }]),
-    ),
-    ...(set.tombstone === undefined ? {} : { tombstone: set.tombstone.value }),
-  };
-}
-
-export function showText(set: StoredSet, receipts: Receipts, now: Date, signature?: Signature): string[] {
+export function formatSetDetails(set: SetDetails, now: Date): string[] {
+  const { receipts, signature } = set;
   const { value, sha256 } = set.manifest;
   const isAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
@@ -36,22 +21,22 @@ export function showText(set: StoredSet, receipts: Receipts, now: Date, signatur
       ...identitiesRows(value),
       ['manifest', sha256],
       ['signer', `${value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
-      ...shownFacts(value.facts, isAbsent).map(([name, fact]) => [name, fact]),
+      ...selectFacts(value.facts, isAbsent).map(([name, fact]) => [name, fact]),
     ]),
-    ...value.components.flatMap(({ component, role }) => componentText(component, role, receipts)),
-    ...verdictText(value.verdict),
+    ...value.components.flatMap(({ component, role }) => formatComponent(component, role, receipts)),
+    ...formatVerdict(value.verdict),
     '',
     'This comes from the set itself, and is not verified: `ledgerhold verify` does that.',
   ];
 }
 
-/** Skips the notes on missing identities, which are shown above. */
-const shownFacts = (facts: Readonly<Record<string, string>>, isAbsent: boolean): [string, string][] =>
+/** Leaves out the facts about absent identities, because those have their own rows. */
+const selectFacts = (facts: Readonly<Record<string, string>>, isAbsent: boolean): [string, string][] =>
   Object.entries(facts).filter(([name]) => !(isAbsent && isAbsenceField(name)));
 
-function componentText(component: string, role: string, receipts: Receipts): string[] {
+function formatComponent(component: string, role: string, receipts: SetDetails['receipts']): string[] {
   const { start, end } = receipts.get(component) ?? {};
-  const cites = start?.value.predecessors.map((each) => each.component) ?? [];
+  const predecessors = start?.value.predecessors.map((each) => each.component) ?? [];
   const title = ['', `${component}${role === component ? '' : ` (${role})`}`];
   if (end === undefined) return [...title, '  its receipt is missing'];
   const { startedAt, endedAt, artifacts, reading, versions, notes } = end.value;
@@ -61,22 +46,22 @@ function componentText(component: string, role: string, receipts: Receipts): str
     ...formatTable([
       ['  from', start === undefined ? 'its start receipt is missing' : start.value.source.at],
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
-      ['  after', cites.length === 0 ? 'nothing before it' : cites.join(', ')],
-      ...artifacts.map((artifact) => ['  file', fileText(artifact, notes)]),
-      ...readingText(reading),
-      ...shownFacts({ ...versions, ...notes }, artifacts.some(isAbsence)).map(([name, text]) => [`  ${name}`, text]),
+      ['  after', predecessors.length === 0 ? 'nothing before it' : predecessors.join(', ')],
+      ...artifacts.map((artifact) => ['  file', formatArtifact(artifact, notes)]),
+      ...buildReadingRows(reading),
+      ...selectFacts({ ...versions, ...notes }, artifacts.some(isAbsence)).map(([name, text]) => [`  ${name}`, text]),
     ]),
   ];
 }
 
-const fileText = (artifact: Artifact, notes: EndReceipt['notes']): string => {
+const formatArtifact = (artifact: Artifact, notes: EndReceipt['notes']): string => {
   const stored = isChunked(artifact)
     ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored')
     : artifact.size;
   return `${artifact.key}, ${formatBytes(stored)} of ${formatBytes(artifact.plain.size)}`;
 };
 
-function readingText(reading: EndReceipt['reading']): string[][] {
+function buildReadingRows(reading: EndReceipt['reading']): string[][] {
   if (reading === undefined) return [];
   if (reading.status === 'unknown') return [['  position', `unknown: ${reading.reason}`]];
   return [
@@ -88,7 +73,7 @@ function readingText(reading: EndReceipt['reading']): string[][] {
   ];
 }
 
-function verdictText(verdict: Verdict): string[] {
+function formatVerdict(verdict: Verdict): string[] {
   const why = verdict.status === 'unknown' ? verdict.reasons : verdict.status === 'violated' ? verdict.violations : [];
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),

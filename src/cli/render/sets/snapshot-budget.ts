@@ -2,12 +2,7 @@ import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { ToldBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
-export const budgetNouns = ({ overrun, ...budget }: ToldBudget): object => ({
-  ...budget,
-  ...(overrun && { warning: overrun.text, remedy: overrun.remedy }),
-});
-
-export function budgetLines(budgets: readonly ToldBudget[]): string[] {
+export function formatSnapshotBudgets(budgets: readonly ToldBudget[]): string[] {
   if (budgets.length === 0) return [];
   return [
     '',

@@ -3,25 +3,25 @@ import { type Finding, ok, warn } from '../check.ts';
 import type { DeployCheck } from './check.ts';
 
 /** How files of a retained vault are locked. */
-export interface LocksFound {
-  /** For what is written without a lock of its own. */
+export interface BucketLocks {
+  /** The bucket's default mode, which applies to objects written without a lock of their own. */
   readonly byDefault?: LockPolicy['mode'] | undefined;
-  /** Of the vault's first file. */
+  /** The lock mode of the vault's first file. */
   readonly records?: LockPolicy['mode'] | undefined;
 }
 
-export type LookAtLocks = (place: {
+export type LockInspector = (location: {
   readonly bucket: string;
   readonly network: string;
   readonly account: string;
   readonly region: string;
-}) => Promise<LocksFound>;
+}) => Promise<BucketLocks>;
 
-/** A retained vault may hold files for longer, or more strictly, than the config says. */
-export const lockCheckWith = (open: () => Promise<LookAtLocks>): DeployCheck => ({
+/** Warns if a retained vault locks files for longer, or more strictly, than the config says. */
+export const createLockCheck = (open: () => Promise<LockInspector>): DeployCheck => ({
   id: 'lock',
   title: 'earlier vault’s Object Lock',
-  run: async ({ loaded: { config } }) => {
+  run: async ({ config }) => {
     const { aws, network } = config;
     if (aws?.retained?.bucket === undefined) return [];
     const { region, account, objectLock } = aws;
@@ -35,7 +35,7 @@ export const lockCheckWith = (open: () => Promise<LookAtLocks>): DeployCheck => 
     }
     if (records === 'COMPLIANCE' && objectLock?.mode !== 'compliance') {
       const text = `the records in ${bucket} are locked in compliance mode, and new ones will be in governance mode`;
-      findings.push(warn(text, 'To go on as before, write `aws.objectLock: { mode: compliance }`.'));
+      findings.push(warn(text, 'To keep compliance mode, set `aws.objectLock: { mode: compliance }`.'));
     }
     return findings.length > 0 ? findings : [ok(`${bucket} locks files as the config says`)];
   },

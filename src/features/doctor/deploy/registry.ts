@@ -2,24 +2,24 @@ import { drillsCheck } from '../drills.ts';
 import { rdsCheck } from '../rds.ts';
 import { snapshotQuotaCheck } from '../snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
-import { leftCheck } from './left.ts';
-import { lockCheckWith } from './lock.ts';
-import { namesCheckWith } from './names.ts';
+import { createLockCheck } from './lock.ts';
+import { createNamesCheck } from './names.ts';
+import { retainedCheck } from './retained.ts';
 import { secondBucketCheck } from './second-vault.ts';
-import { secretsCheckWith } from './secrets.ts';
+import { createSecretsCheck } from './secrets.ts';
 
-const account = () => import('../../../aws/account-before-deploy.ts');
-const dashboards = () => import('../../../aws/dashboards.ts');
-const namesCheck = namesCheckWith(async (region) => ({
-  ...(await account()).openAccountNames(region),
-  hasDashboard: (await dashboards()).createDashboardExistsCheck(region),
+const importAccountModule = () => import('../../../aws/account-before-deploy.ts');
+const importDashboardsModule = () => import('../../../aws/dashboards.ts');
+const namesCheck = createNamesCheck(async (region) => ({
+  ...(await importAccountModule()).openAccountNames(region),
+  hasDashboard: (await importDashboardsModule()).createDashboardExistsCheck(region),
 }));
-const secretsCheck = secretsCheckWith(async (region) => (await account()).openAccountNames(region));
-const lockCheck = lockCheckWith(async () => (await account()).readBucketLocks);
+const secretsCheck = createSecretsCheck(async (region) => (await importAccountModule()).openAccountNames(region));
+const lockCheck = createLockCheck(async () => (await importAccountModule()).readBucketLocks);
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [
-  leftCheck,
+  retainedCheck,
   lockCheck,
   namesCheck,
   secretsCheck,

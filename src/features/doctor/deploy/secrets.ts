@@ -1,28 +1,30 @@
 import type { Config } from '../../../config/schema.ts';
 import { findSecrets } from '../../../config/secrets.ts';
 import { type Finding, fail, ok } from '../check.ts';
-import { type DeployCheck, findingsIfAllowed } from './check.ts';
+import { collectFindingsIfPermitted, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 
-/** The secrets that nodes name are there, where the steps on AWS can read them. Never reads a value. */
-export const secretsCheckWith = (open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>): DeployCheck => ({
+/** Checks that the secrets that nodes refer to exist where the steps on AWS can read them. Never reads a value. */
+export const createSecretsCheck = (open: (region?: string) => Promise<Pick<AccountNames, 'secret'>>): DeployCheck => ({
   id: 'secrets',
   title: 'secrets of the nodes',
-  run: async ({ loaded: { config } }) => {
-    const named = secretsNamed(config);
+  run: async ({ config }) => {
+    const named = listReferencedSecrets(config);
     if (named.size === 0) return [];
     const { secret } = await open(config.aws?.region);
     const findings: Finding[] = [];
     for (const [id, path] of named) {
-      const misplaced = misplacedIn(config, id, path);
-      findings.push(...(misplaced ?? (await findingsIfAllowed(async () => ofSecret(id, path, await secret(id))))));
+      const misplaced = checkSecretLocation(config, id, path);
+      findings.push(
+        ...(misplaced ?? (await collectFindingsIfPermitted(async () => checkSecretState(id, path, await secret(id))))),
+      );
     }
     return findings.length > 0 ? findings : [ok(`all ${named.size} exist`)];
   },
 });
 
-/** By ARN or name, the first path in the config that names it. */
-function secretsNamed({ nodes }: Config): ReadonlyMap<string, string> {
+/** Maps the ARN or name of each Secrets Manager secret to the first path in the config that refers to it. */
+function listReferencedSecrets({ nodes }: Config): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
   for (const { path, secret } of findSecrets(nodes, 'nodes')) {
     const id = secret.secretsManager;
@@ -31,8 +33,11 @@ function secretsNamed({ nodes }: Config): ReadonlyMap<string, string> {
   return named;
 }
 
-/** The steps ask Secrets Manager of their own Region, and AWS's own key decrypts only for its own account. */
-function misplacedIn({ aws }: Config, id: string, path: string): Finding[] | undefined {
+/**
+ * Reports a secret in another Region or account: the steps call Secrets Manager in their own Region, and the AWS managed
+ * key decrypts only for its own account.
+ */
+function checkSecretLocation({ aws }: Config, id: string, path: string): Finding[] | undefined {
   const [, , , region, account] = id.startsWith('arn:') ? id.split(':') : [];
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;
@@ -40,7 +45,7 @@ function misplacedIn({ aws }: Config, id: string, path: string): Finding[] | und
   return [fail(text, 'Store it there too, and name that secret in the config.')];
 }
 
-function ofSecret(id: string, path: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
+function checkSecretState(id: string, path: string, state: Awaited<ReturnType<AccountNames['secret']>>): Finding[] {
   if (state === 'exists') return [];
   if (state === 'none') return [fail(`${path}: there is no secret ${id}`, 'Create it, or correct its ARN.')];
   const remedy = `Run \`aws secretsmanager restore-secret --secret-id ${id}\`, or name another.`;

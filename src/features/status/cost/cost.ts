@@ -1,5 +1,4 @@
 import * as z from 'zod';
-import type { CliContext } from '../../../cli/command.ts';
 import { countDeployedResources } from '../../../config/deployed.ts';
 import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
@@ -25,11 +24,10 @@ import { deploymentOf } from '../../backup/chain/on-aws.ts';
 import { workflowDefinition } from '../../backup/run-backup.ts';
 import { keepOf } from '../../backup/snapshot-budget.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { resolveUserPath } from '../../shared/paths.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { chainSizes, memberCosts } from './member-cost.ts';
+import { estimateMemberCosts, measureChain } from './member-cost.ts';
 
 /** The monthly cost on AWS, and the assumptions. */
 export interface MonthlyCost extends Cost {
@@ -56,52 +54,55 @@ const GIGABYTE = 1e9;
 /** A compressed dump with its receipts has at most a tenth of its database's size. */
 const DUMPED_SHARE = 0.1;
 
-/** Reads the newest sets. Undefined if nothing of the network is on AWS. Rejects with `UsageError` for bad prices. */
-export async function costOf(
-  shell: CliContext,
-  { config }: LoadedConfig,
+/**
+ * Estimates the monthly cost on AWS from the newest sets. `file` has prices that override the built-in ones. Undefined if no
+ * part of the network is on AWS. Rejects with `UsageError` if the prices are invalid.
+ */
+export async function estimateNetworkCost(
+  { config, resolvePath }: Context,
   { nodes, chains }: { readonly nodes: readonly CostedNode[]; readonly chains: readonly CostedChain[] },
   vault: Vault,
   file: string | undefined,
 ): Promise<MonthlyCost | undefined> {
-  const overrides = file === undefined ? {} : await pricesIn(resolveUserPath(shell.cwd, file));
+  const overrides = file === undefined ? {} : await readPrices(resolvePath(file));
   const s3 = config.vault.s3;
   if (config.aws === undefined && s3 === undefined) return undefined;
   const region = config.aws?.region ?? s3?.region ?? '';
   const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
   const loads: NodeLoad[] = [];
-  for (const node of nodes) loads.push(await loadOf(node, config, vault, (text) => assumptions.add(text)));
-  if (loads.some(({ onAws }) => onAws)) for (const text of always()) assumptions.add(text);
-  const ofChains: ChainLoad[] = [];
-  for (const chain of chains) ofChains.push(await chainLoadOf(chain, config, vault, (text) => assumptions.add(text)));
-  if (ofChains.some(({ onAws }) => onAws)) {
+  for (const node of nodes) loads.push(await estimateNodeLoad(node, config, vault, (text) => assumptions.add(text)));
+  if (loads.some(({ onAws }) => onAws)) for (const text of listBackupAssumptions()) assumptions.add(text);
+  const chainLoads: ChainLoad[] = [];
+  for (const chain of chains)
+    chainLoads.push(await estimateChainLoad(chain, config, vault, (text) => assumptions.add(text)));
+  if (chainLoads.some(({ onAws }) => onAws)) {
     assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }
   const secondRegion = config.secondVault?.s3 !== undefined;
   const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
-  const load = { nodes: loads, chains: ofChains, deployed, s3: s3 !== undefined, secondRegion };
+  const load = { nodes: loads, chains: chainLoads, deployed, s3: s3 !== undefined, secondRegion };
   const backup = parseAllowedMachine(await workflowDefinition('backup'));
   const chain = parseAllowedMachine(await workflowDefinition('chain'));
   const cost = estimateMonthlyCost({ backup, chain }, load, prices);
-  const members = await memberCosts({ config, region }, vault, overrides);
-  if (members.length > 0) for (const text of ofMembers()) assumptions.add(text);
+  const members = await estimateMemberCosts({ config, region }, vault, overrides);
+  if (members.length > 0) for (const text of listMemberAssumptions()) assumptions.add(text);
   return { ...cost, prices: source, assumptions: [...assumptions], members };
 }
 
-async function loadOf(
+async function estimateNodeLoad(
   { prepared, everySeconds }: CostedNode,
   config: Config,
   vault: Vault,
   assume: (text: string) => void,
 ): Promise<NodeLoad> {
   const { node, plan } = prepared;
-  const newest = await newestSet(vault, node.name);
+  const newest = await readNewestSet(vault, node.name);
   const onAws = runsOnAws(config, node);
   const databases = Object.values(node.components);
   const snapshots = new Set(snapshotSources(node).map(formatRdsAddress)).size;
   const dumped = databases.filter(({ postgres }) => postgres !== undefined).length;
-  const references = newest === undefined ? [] : await snapshotReferences(vault, newest);
+  const references = newest === undefined ? [] : await readSnapshotReferences(vault, newest);
   const sizes = references.map(({ allocatedGibibytes }) => allocatedGibibytes);
   if (newest === undefined || sizes.length < snapshots) {
     assume(`${UNKNOWN_DATABASE_GB} GB for each database of ${node.name}, which has no set yet`);
@@ -112,23 +113,24 @@ async function loadOf(
     waves: plan.waves.map((wave) => wave.length),
     edges: Object.values(plan.predecessors).reduce((sum, before) => sum + before.length, 0),
     hasSecrets: onAws && (getSetLedger(node.protocol).secretsOnAws ?? 0) > 0,
-    storedBytes: newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : storedIn(newest),
+    storedBytes:
+      newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : sumArtifactBytes(newest),
     snapshotGibibytes: Array.from({ length: snapshots }, (_, index) => sizes[index] ?? UNKNOWN_DATABASE_GB),
     auroraGibibytes: references
       .filter(({ engine }) => engine.startsWith('aurora'))
       .map(({ allocatedGibibytes }) => allocatedGibibytes),
-    setsKept: setsKept(config, node, everySeconds, assume),
+    setsKept: countRetainedSets(config, node, everySeconds, assume),
     drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   };
 }
 
-async function chainLoadOf(
+async function estimateChainLoad(
   { node, everySeconds }: CostedChain,
   config: Config,
   vault: Vault,
   assume: (text: string) => void,
 ): Promise<ChainLoad> {
-  const { history, newest } = await chainSizes(vault, node.name);
+  const { history, newest } = await measureChain(vault, node.name);
   const onAws = deploymentOf(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
   const { bytesPerSecond } = CHAIN_ASSUMPTIONS;
@@ -138,21 +140,21 @@ async function chainLoadOf(
   return { onAws, everySeconds, run: { files: 1, bytes: everySeconds * bytesPerSecond }, storedBytes: history.bytes };
 }
 
-const newestSet = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
+const readNewestSet = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
   const seq = await findNewestSetSeq(vault, node);
-  // `status` and `verify` report the damage.
+  // A damaged manifest counts as no set here. `status` and `verify` report the damage.
   const damaged: Finding[] = [];
   return seq === 0
     ? undefined
     : readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
 };
 
-const storedIn = ({ value }: StoredManifest): number =>
+const sumArtifactBytes = ({ value }: StoredManifest): number =>
   value.components.flatMap(({ artifacts }) => artifacts).reduce((sum, { size }) => sum + size, 0);
 
-async function snapshotReferences(vault: Vault, { value }: StoredManifest): Promise<SnapshotReference[]> {
+async function readSnapshotReferences(vault: Vault, { value }: StoredManifest): Promise<SnapshotReference[]> {
   const references: SnapshotReference[] = [];
-  // Databases on one instance cite one snapshot.
+  // Databases on the same instance refer to the same snapshot.
   for (const key of new Set(value.components.flatMap(({ artifacts }) => artifacts.map((each) => each.key)))) {
     if (!key.endsWith('.snapshot.json')) continue;
     const damaged: Finding[] = [];
@@ -162,24 +164,29 @@ async function snapshotReferences(vault: Vault, { value }: StoredManifest): Prom
   return references;
 }
 
-function setsKept(config: Config, node: SetNode, everySeconds: number, assume: (text: string) => void): number {
-  const most = countMaxSets(everySeconds, keepOf(config, node));
-  if (Number.isFinite(most)) return most;
+function countRetainedSets(
+  config: Config,
+  node: SetNode,
+  everySeconds: number,
+  assume: (text: string) => void,
+): number {
+  const maxSets = countMaxSets(everySeconds, keepOf(config, node));
+  if (Number.isFinite(maxSets)) return maxSets;
   assume('one month of sets: without `retention` nothing is removed, and each month adds as many');
   return (30 * 86_400) / everySeconds;
 }
 
-const always = (): string[] => [
+const listBackupAssumptions = (): string[] => [
   `${COST_ASSUMPTIONS.snapshotSeconds / 60} minutes until a snapshot is available, ${COST_ASSUMPTIONS.changedShare * 100} % of a database changed between two`,
   `${COST_ASSUMPTIONS.lambdaSeconds} s for a call of a step`,
   'without free tiers, tax, and what runs beside the backups: alarms, retention and copies',
 ];
 
-const ofMembers = (): string[] => [
+const listMemberAssumptions = (): string[] => [
   `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`,
 ];
 
-async function pricesIn(file: string): Promise<Partial<Prices>> {
+async function readPrices(file: string): Promise<Partial<Prices>> {
   const remedy = `Give a JSON object with any of ${Object.keys(Prices.shape).join(', ')}, in US dollars.`;
   try {
     return Prices.partial().parse(JSON.parse(await readTextFile(file))) as Partial<Prices>;

@@ -29,65 +29,80 @@ interface Bucket {
   readonly chainFiles: boolean;
 }
 
-/** Objects for a member. `fileBytes`: only the chain files. */
-interface Sized extends Shipment {
+/** Objects to deliver to a member. `fileBytes` is the part of `bytes` that is chain files. */
+interface SizedShipment extends Shipment {
   readonly fileBytes: number;
 }
 
-const NOTHING: Shipment = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
+const EMPTY_SHIPMENT: Shipment = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
 
-/** For each member with a bucket on AWS: the cost of filling it, and of a month. Reads only names and sizes. */
-export async function memberCosts(
+/** Estimates the backfill and monthly cost of each member with a bucket on AWS. Reads only names and sizes. */
+export async function estimateMemberCosts(
   { config, region }: { readonly config: Config; readonly region: string },
   vault: Vault,
   overrides: Partial<Prices>,
 ): Promise<MemberCost[]> {
-  const buckets = await bucketsOf(config, vault, region);
+  const buckets = await listMemberBuckets(config, vault, region);
   if (buckets.length === 0) return [];
-  const known = new Set([...(await listVaultNodes(vault, 'chain')), ...chainsOf(config).keys()]);
-  const chains = new Map<string, Awaited<ReturnType<typeof chainSizes>>>();
-  for (const node of known) chains.set(node, await chainSizes(vault, node));
-  return buckets.map(({ member, region: place, ownKey, reads, chains: wanted, chainFiles }) => {
-    const taken = chainFiles ? (sized: Sized): Shipment => sized : withoutFiles;
-    const own = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
-    const runsOf = (node: string) => MONTH_SECONDS / (chainsOf(config).get(node) ?? Infinity);
-    const runsAMonth = own.reduce((sum, [node]) => sum + runsOf(node), 0);
-    // The average of all chains.
+  const known = new Set([...(await listVaultNodes(vault, 'chain')), ...getChainIntervals(config).keys()]);
+  const chains = new Map<string, Awaited<ReturnType<typeof measureChain>>>();
+  for (const node of known) chains.set(node, await measureChain(vault, node));
+  return buckets.map(({ member, region: bucketRegion, ownKey, reads, chains: wanted, chainFiles }) => {
+    const toDelivered = chainFiles ? (sized: SizedShipment): Shipment => sized : withoutFiles;
+    const subscribed = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
+    const countMonthlyRuns = (node: string) => MONTH_SECONDS / (getChainIntervals(config).get(node) ?? Infinity);
+    const runsAMonth = subscribed.reduce((sum, [node]) => sum + countMonthlyRuns(node), 0);
+    // The size of an average run, over all of the member's chains.
     const run =
       runsAMonth === 0
-        ? NOTHING
-        : total(own.map(([node, { newest }]) => times(taken(newest), runsOf(node) / runsAMonth)));
-    const shipments = { history: total(own.map(([, { history }]) => taken(history))), run, runsAMonth };
-    const load = { member, ownKey, reads, elsewhere: place !== region, onAws: config.aws !== undefined, ...shipments };
+        ? EMPTY_SHIPMENT
+        : sumShipments(
+            subscribed.map(([node, { newest }]) =>
+              scaleShipment(toDelivered(newest), countMonthlyRuns(node) / runsAMonth),
+            ),
+          );
+    const shipments = {
+      history: sumShipments(subscribed.map(([, { history }]) => toDelivered(history))),
+      run,
+      runsAMonth,
+    };
+    const load = {
+      member,
+      ownKey,
+      reads,
+      elsewhere: bucketRegion !== region,
+      onAws: config.aws !== undefined,
+      ...shipments,
+    };
     return estimateMemberCost(
       load,
       getRegionPrices(region, overrides).prices,
-      getRegionPrices(place, overrides).prices,
+      getRegionPrices(bucketRegion, overrides).prices,
     );
   });
 }
 
 /** Seconds between two runs of each enabled chain, by name. */
-const chainsOf = ({ nodes }: Config): Map<string, number> =>
+const getChainIntervals = ({ nodes }: Config): Map<string, number> =>
   new Map(
     nodes.flatMap((node) =>
       isChainNode(node) && node.enabled ? [[String(node.name), getIntervalSeconds(node)] as const] : [],
     ),
   );
 
-/** `region`: assumed for a member that has not registered its bucket yet. */
-async function bucketsOf({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {
+/** Lists the members' buckets on AWS. `region` is assumed for a member that has not registered its bucket yet. */
+async function listMemberBuckets({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {
   const registered = (await readMembers(vault)).members.map(({ value }) => value);
   const ids = new Set(registered.map(({ member }) => String(member)));
-  const yet = listed.flatMap((each): Bucket[] => {
+  const unregistered = listed.flatMap((each): Bucket[] => {
     if (ids.has(each.id) || !('account' in each)) return [];
-    const place = each.region ?? region;
-    return [{ member: each.id, region: place, ownKey: false, reads: false, chains: null, chainFiles: true }];
+    const bucketRegion = each.region ?? region;
+    return [{ member: each.id, region: bucketRegion, ownKey: false, reads: false, chains: null, chainFiles: true }];
   });
-  return [...registered.flatMap(bucketOf), ...yet];
+  return [...registered.flatMap(toAwsBucket), ...unregistered];
 }
 
-function bucketOf(member: Member): Bucket[] {
+function toAwsBucket(member: Member): Bucket[] {
   const { destination, state, chains } = member;
   if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
   const { region, kmsKey } = destination;
@@ -96,37 +111,41 @@ function bucketOf(member: Member): Bucket[] {
   return [{ member: member.member, region, ownKey, reads: allowsReadBack(member), chains, chainFiles }];
 }
 
-/** The size of a chain's history, and of its newest manifest with its files. Empty if it is damaged. */
-export async function chainSizes(vault: Vault, node: string): Promise<{ history: Sized; newest: Sized }> {
-  const history = { ...NOTHING, fileBytes: 0 };
-  const own = (key: string, prefix: string) => key.startsWith(prefix) && !key.slice(prefix.length).includes('/');
+/** The size of a chain's history, and of its newest manifest with its files. Damaged documents count as empty. */
+export async function measureChain(
+  vault: Vault,
+  node: string,
+): Promise<{ history: SizedShipment; newest: SizedShipment }> {
+  const history = { ...EMPTY_SHIPMENT, fileBytes: 0 };
+  const isDirectChild = (key: string, prefix: string) =>
+    key.startsWith(prefix) && !key.slice(prefix.length).includes('/');
   for await (const { key, size } of vault.list(getChainPrefix(node))) {
     history.objects += 1;
     history.bytes += size;
-    if (own(key, getRecordsPrefix(node))) history.records += 1;
-    if (own(key, getChainPrefix(node))) {
+    if (isDirectChild(key, getRecordsPrefix(node))) history.records += 1;
+    if (isDirectChild(key, getChainPrefix(node))) {
       history.files += 1;
       history.fileBytes += size;
     }
-    if (own(key, getChainManifestsPrefix(node)) && parseKeyNumber(key) !== undefined) history.manifests += 1;
+    if (isDirectChild(key, getChainManifestsPrefix(node)) && parseKeyNumber(key) !== undefined) history.manifests += 1;
   }
   const damaged: Finding[] = [];
   const head = await readOrAddFinding(damaged, node, () => readHeadManifest(vault, HISTORY, node));
   const sizes = await Promise.all(
     (head?.value.records ?? []).map(async ({ key }) => {
       const record = await readOrAddFinding(damaged, key, () => readDocument(vault, key, ChainRecord));
-      return { file: record?.value.file.size ?? 0, own: record?.bytes.length ?? 0 };
+      return { file: record?.value.file.size ?? 0, record: record?.bytes.length ?? 0 };
     }),
   );
-  if (head === undefined) return { history, newest: { ...NOTHING, fileBytes: 0 } };
+  if (head === undefined) return { history, newest: { ...EMPTY_SHIPMENT, fileBytes: 0 } };
   const files = head.value.records.length;
   const fileBytes = sizes.reduce((sum, { file }) => sum + file, 0);
-  const bytes = sizes.reduce((sum, { own }) => sum + own, head.bytes.length + fileBytes);
+  const bytes = sizes.reduce((sum, { record }) => sum + record, head.bytes.length + fileBytes);
   // A record for each file, and the agreement, the manifest and its signature.
   return { history, newest: { manifests: 1, records: files, files, objects: 2 * files + 3, bytes, fileBytes } };
 }
 
-const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: Sized): Shipment => ({
+const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: SizedShipment): Shipment => ({
   manifests,
   records,
   files: 0,
@@ -134,7 +153,7 @@ const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: 
   bytes: bytes - fileBytes,
 });
 
-const times = ({ manifests, records, files, objects, bytes }: Shipment, by: number): Shipment => ({
+const scaleShipment = ({ manifests, records, files, objects, bytes }: Shipment, by: number): Shipment => ({
   manifests: manifests * by,
   records: records * by,
   files: files * by,
@@ -142,7 +161,7 @@ const times = ({ manifests, records, files, objects, bytes }: Shipment, by: numb
   bytes: bytes * by,
 });
 
-const total = (all: readonly Shipment[]): Shipment =>
+const sumShipments = (all: readonly Shipment[]): Shipment =>
   all.reduce(
     (sum, { manifests, records, files, objects, bytes }) => ({
       manifests: sum.manifests + manifests,
@@ -151,5 +170,5 @@ const total = (all: readonly Shipment[]): Shipment =>
       objects: sum.objects + objects,
       bytes: sum.bytes + bytes,
     }),
-    NOTHING,
+    EMPTY_SHIPMENT,
   );

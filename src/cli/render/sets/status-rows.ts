@@ -1,0 +1,40 @@
+import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
+import type { Lease } from '../../../core/sets/manifest.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import type { NodeStatus } from '../../../features/status/network/node-status.ts';
+
+/** A label and its text. A row without text is left out. */
+export type StatusRow = readonly (string | undefined)[];
+
+export const formatStatusRows = (rows: readonly StatusRow[]): string[] =>
+  formatTable(rows.flatMap(([label, text]) => (text === undefined ? [] : [[`  ${label}`, text]])));
+
+export const formatSchedule = ({ enabled, everySeconds }: Pick<NodeStatus, 'enabled' | 'everySeconds'>): string =>
+  enabled ? `every ${formatSeconds(everySeconds)}` : 'not enabled';
+
+/** `, OVERDUE: DiskTooFull`, or an empty string. */
+export function formatOverdue({ overdue, lastFailure }: Pick<NodeStatus, 'overdue' | 'lastFailure'>): string {
+  if (!overdue) return '';
+  const cause = lastFailure?.error?.name;
+  return cause === undefined ? ', OVERDUE' : `, OVERDUE: ${cause}`;
+}
+
+export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =>
+  `slot ${slot}, attempt ${fence}, last heartbeat ${formatAge(at, now)}`;
+
+export const formatFailedRun = ({ slot, at, error }: Lease, now: Date): string =>
+  `slot ${slot}, ${formatAge(at, now)}: ${error?.name}: ${error?.message}`;
+
+/** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
+export function formatDrill(drill: DrillRecord, now: Date): string {
+  const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
+  const ended = `${outcome}, ${set}, ${formatAge(endedAt, now)}`;
+  if (outcome !== 'passed') {
+    const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
+    return `${ended}: ${name}: ${text}`;
+  }
+  const took =
+    rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
+  const unopened = listUnopenedComponents(drill);
+  return [ended, took, ...(unopened.length === 0 ? [] : [`not opened: ${unopened.join(' and ')}`])].join(', ');
+}

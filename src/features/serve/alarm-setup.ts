@@ -1,0 +1,123 @@
+import { getPayloadNode } from '../../config/payloads.ts';
+import { readSecret } from '../../config/secrets.ts';
+import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
+import { createGuardedHttp } from '../../io/http.ts';
+import { allowOrigins } from '../../io/http-guard.ts';
+import { createJsonStore } from '../../local/json-store.ts';
+import { pause } from '../../local/timers.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { PROCESS_GONE, standingOf } from '../backup/standing.ts';
+import { getNode, type LoadedConfig } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import { resolveProgramPath } from '../shared/paths.ts';
+import { type AlarmBoard, type Channel, createAlarmBoard, type KnownAlarms } from './alarm-board.ts';
+import { logWarning, type ServeContext } from './context.ts';
+import type { ServedNode } from './node-schedule.ts';
+import { createCommandChannel, createWebhookChannel, ping } from './notify.ts';
+import type { ServePorts } from './scheduler.ts';
+import { formatAlarmReason, getRunAlarm } from './slot-work.ts';
+
+/** Creates the alarm board with the config's channels, and with the alarms that earlier processes left raised. */
+export async function openAlarmBoard(ctx: ServeContext, nodes: readonly ServedNode[]): Promise<AlarmBoard> {
+  const warn = (message: string) => logWarning(ctx, message);
+  const known = await loadKnownAlarms(ctx);
+  const alarms = createAlarmBoard({
+    network: ctx.config.network,
+    clock: ctx.clock,
+    channels: createChannels(ctx),
+    warn,
+    known,
+  });
+  await adoptFailures(ctx, nodes, alarms);
+  return alarms;
+}
+
+async function loadKnownAlarms(ctx: Context) {
+  const file = createJsonStore<KnownAlarms>(ctx.path(`.ledgerhold/alarms-${ctx.config.network}.json`));
+  try {
+    return { before: (await file.read()) ?? {}, file };
+  } catch (error) {
+    logWarning(ctx, `the same notifications may be sent again: ${getErrorMessage(error)}`);
+    return { before: {}, file };
+  }
+}
+
+function createChannels(ctx: Context): Channel[] {
+  const { command, webhook } = ctx.config.notify ?? {};
+  const channels: Channel[] = [];
+  const withUnsentStore = (channel: Channel, name: string): Channel => ({
+    ...channel,
+    unsent: createJsonStore(ctx.path(`.ledgerhold/untold-${ctx.config.network}-${name}.json`)),
+  });
+  if (command !== undefined) {
+    const [program = '', ...rest] = command;
+    const argv = [resolveProgramPath(program, ctx.path), ...rest];
+    channels.push(withUnsentStore(createCommandChannel({ argv, cwd: ctx.path('.'), env: ctx.childEnv }), 'command'));
+  }
+  if (webhook !== undefined) {
+    const { url, secret } = webhook;
+    const key = secret === undefined ? {} : { secret: () => readSecret(secret, ctx.secrets) };
+    channels.push(
+      withUnsentStore(
+        createWebhookChannel({ url, http: createHttpClient(url), clock: ctx.clock, pause, ...key }),
+        'webhook',
+      ),
+    );
+  }
+  return channels;
+}
+
+export function createPingPorts({ config }: LoadedConfig): Pick<ServePorts, 'ping' | 'pingSeconds'> {
+  const { deadMansSwitch } = config.notify ?? {};
+  if (deadMansSwitch === undefined) return { ping: async () => {} };
+  const { url, every } = deadMansSwitch;
+  const http = createHttpClient(url);
+  return {
+    ping: (signal) => ping({ url, http, pause }, signal),
+    ...(every !== undefined && { pingSeconds: every }),
+  };
+}
+
+const createHttpClient = (url: string) => createGuardedHttp(allowOrigins([url]));
+
+/** The error name that a lease records if a signal ended the run. */
+const INTERRUPTED = 'Interrupted';
+
+/** Takes over the alarms for failures that earlier processes recorded in the vault, and have already notified. */
+async function adoptFailures(ctx: ServeContext, nodes: readonly ServedNode[], alarms: AlarmBoard): Promise<void> {
+  for (const { name } of nodes) {
+    const missing = await findIdentitiesError(ctx, name);
+    if (missing !== undefined) alarms.adopt('IDENTITIES_MISSING', name, missing);
+    const payloads = getPayloadNode(getNode(ctx.config, name));
+    const failed = (await findLastFailure(ctx, name)) ?? (payloads && (await findLastFailure(ctx, payloads.name)));
+    // No notification was sent for an interruption or a killed process.
+    if (failed === undefined || [INTERRUPTED, PROCESS_GONE].includes(failed.error)) continue;
+    alarms.adopt(getRunAlarm(failed.error), name, formatAlarmReason(failed.slot, failed.error));
+  }
+}
+
+/** The error for which the newest set, if scheduled, has no identities. Ignores an unreadable vault: a run reports it. */
+async function findIdentitiesError({ vault }: ServeContext, node: string): Promise<string | undefined> {
+  try {
+    for await (const { value } of readManifestsNewestFirst(vault, node)) {
+      const identities = getIdentitiesState(value);
+      return value.reason === 'schedule' && identities?.state === 'missing' ? identities.error : undefined;
+    }
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+  }
+  return undefined;
+}
+
+/** The slot and error name of a node's latest failed run. Undefined if there is none, or if the vault cannot be read. */
+async function findLastFailure(ctx: ServeContext, node: string) {
+  try {
+    const { failed } = await standingOf(ctx.vault, node, ctx.clock.now());
+    return failed?.error === undefined ? undefined : { slot: failed.slot, error: failed.error.name };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    logWarning(ctx, `${node}: its last failure cannot be read: ${error.message}`);
+    return undefined;
+  }
+}

@@ -1,0 +1,68 @@
+import type { Replacement } from '../../core/chain/observations.ts';
+import { getErrorMessage } from '../../core/errors.ts';
+import { type Schedule, toSlot } from '../../core/schedule.ts';
+
+/** The schedule that currently applies to a node. */
+export interface CurrentSchedule {
+  /** If false, old sets raise no alarm. */
+  readonly enabled: boolean;
+  readonly schedule: Schedule;
+  /** The newest slot that is due. */
+  readonly slot: Date | undefined;
+  /** When these settings were stored in the vault. Undefined if they come from the config. */
+  readonly since: Date | undefined;
+}
+
+/** A node and when its runs are due. */
+export interface ServedNode {
+  readonly name: string;
+  readonly schedule: Schedule;
+  /** For a chain: reads its current settings from the vault. Without this function, `schedule` applies. */
+  readonly readSchedule?: (now: Date) => Promise<CurrentSchedule>;
+  /** For a chain: the slot that continues after a run reached its limit, if there is one. */
+  readonly findContinuation?: () => Promise<Date | undefined>;
+  /** For a chain: finds final blocks that a recent run, scheduled or manual, reported as replaced. */
+  readonly findReplacement?: (now: Date) => Promise<Replacement | undefined>;
+}
+
+/** The slot to work on: the one that is due, or a later one that continues an unfinished run. */
+export async function chooseSlot(
+  { name, findContinuation }: ServedNode,
+  due: Date,
+  log: (line: string) => void,
+): Promise<Date> {
+  try {
+    const next = await findContinuation?.();
+    return next !== undefined && next > due ? next : due;
+  } catch (error) {
+    log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);
+    return due;
+  }
+}
+
+/** Reads a node's schedule. If that fails, no slot is due, but the age alarm still uses the config's schedule. */
+export async function readCurrentSchedule(
+  { name, schedule, readSchedule }: ServedNode,
+  now: Date,
+  log: (line: string) => void,
+): Promise<CurrentSchedule> {
+  if (readSchedule === undefined) return { enabled: true, schedule, slot: schedule.last(now), since: undefined };
+  try {
+    return await readSchedule(now);
+  } catch (error) {
+    log(`${name}: its settings cannot be read: ${getErrorMessage(error)}`);
+    return { enabled: true, schedule, slot: undefined, since: undefined };
+  }
+}
+
+/** Whether a slot after `slot` is already due, because the chain's settings have changed. */
+export async function isAnotherDue(
+  node: ServedNode,
+  slot: string,
+  now: Date,
+  log: (line: string) => void,
+): Promise<boolean> {
+  if (node.readSchedule === undefined) return false;
+  const due = (await readCurrentSchedule(node, now, log)).slot;
+  return due !== undefined && toSlot(due) > slot;
+}

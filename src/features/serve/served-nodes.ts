@@ -1,0 +1,74 @@
+import { getInitialSettings, getIntervalSeconds } from '../../config/every.ts';
+import { runsOnAws } from '../../config/from-aws.ts';
+import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import { findDueSlot, getIntervalSeconds as settingsEvery } from '../../core/chain/settings.ts';
+import { createSchedule } from '../../core/schedule.ts';
+import type { Vault } from '../../core/vault.ts';
+import { findContinuationSlot } from '../../vault/chain/newest-history.ts';
+import { findRecentReplacement } from '../../vault/chain/observations.ts';
+import { readCurrentSettings } from '../../vault/chain/settings.ts';
+import { deploymentOf } from '../backup/chain/on-aws.ts';
+import { refuseSnapshots } from '../backup/snapshot-sources.ts';
+import { type LoadedConfig } from '../shared/config.ts';
+import { prepareNode } from '../shared/nodes.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { logProgress, type ServeContext } from './context.ts';
+import type { CurrentSchedule, ServedNode } from './node-schedule.ts';
+
+/** Lists the nodes that this machine backs up. Rejects with `UsageError` if there is nothing to do here. */
+export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> {
+  const { vault } = ctx;
+  const nodes: ServedNode[] = [];
+  // The vault may enable a chain that the config has disabled, without a restart.
+  const enabled = ctx.config.nodes.filter((node) => node.enabled || isChainNode(node));
+  const onAws = enabled.filter((node) => isOnAws(ctx, node));
+  const local = enabled.filter((node) => !isOnAws(ctx, node));
+  for (const { name } of onAws) logProgress(ctx, `${name}: its runs and alarms are on AWS, not here`);
+  for (const each of local) {
+    if (isChainNode(each)) {
+      const { timeZone } = ctx.config;
+      const readSchedule = (now: Date) => readChainSchedule(vault, each, timeZone, now);
+      const findContinuation = () => findContinuationSlot(vault, each.name);
+      const findReplacement = (now: Date) => findRecentReplacement(vault, each.name, now);
+      nodes.push({
+        name: each.name,
+        schedule: createSchedule(getIntervalSeconds(each), timeZone),
+        readSchedule,
+        findContinuation,
+        findReplacement,
+      });
+      continue;
+    }
+    const prepared = await prepareNode(ctx, each);
+    refuseSnapshots(prepared);
+    const { name } = prepared.node;
+    nodes.push({ name, schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone) });
+  }
+  // Even if all nodes run on AWS, this machine delivers to members whose destination is a folder.
+  if (nodes.length > 0 || (onAws.length > 0 && ctx.config.members !== undefined)) return nodes;
+  if (onAws.length > 0) {
+    throw new UsageError(
+      'all nodes of the config are backed up on AWS',
+      'See `ledgerhold status`. Nothing is to be done here.',
+    );
+  }
+  throw new UsageError('no node of the config is enabled', 'Take `enabled: false` out of one of them.');
+}
+
+/** Whether the deployed schedules run this node. */
+const isOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
+  isChainNode(node) ? deploymentOf(config, node) !== undefined : runsOnAws(config, node);
+
+async function readChainSchedule(
+  vault: Vault,
+  node: EthereumNode,
+  timeZone: string,
+  now: Date,
+): Promise<CurrentSchedule> {
+  const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
+  const { enabled, since } = settings;
+  const slot = findDueSlot(settings, timeZone, now);
+  const every = createSchedule(settingsEvery(settings), timeZone);
+  return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
+}

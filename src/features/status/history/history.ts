@@ -1,0 +1,40 @@
+import type { ChainRecord } from '../../../core/chain/chain.ts';
+import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import { listVaultNodes } from '../../../vault/manifests.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+
+export interface ChainHistory extends Pick<History, 'entries' | 'head'> {
+  readonly status: 'HISTORY' | 'NO_HISTORY';
+  /** The vault's URL. */
+  readonly vault: string;
+  readonly node: string;
+  /** The records of the files that are part of the chain. `entries` also has those that were replaced. */
+  readonly canonical: readonly ChainRecord[];
+}
+
+/** Lists the files of a chain from genesis on. Verifies nothing. `node` is needed if the vault has several chains. */
+export async function readChainHistory(
+  ctx: VaultContext,
+  request: { readonly node?: string } = {},
+): Promise<ChainHistory> {
+  const vault = await ctx.openVault();
+  const node = selectChain(request.node, await listVaultNodes(vault, 'chain'), vault.url);
+  const { entries, head } = await readHistory(vault, node);
+  const status = entries.length === 0 ? 'NO_HISTORY' : 'HISTORY';
+  return { status, vault: vault.url, node, entries, head, canonical: getCanonicalRecords({ entries }) };
+}
+
+/** Returns the named chain, else the only one. Throws for a wrong name, which would look like a chain without files. */
+function selectChain(named: string | undefined, nodes: readonly string[], url: string): string {
+  if (named !== undefined && nodes.includes(named)) return named;
+  if (named !== undefined && nodes.length > 0) {
+    throw new UsageError(`${url} has no chain ${named}`, `It has ${nodes.join(', ')}.`);
+  }
+  const [only, another] = nodes;
+  if (only !== undefined && another === undefined) return only;
+  if (only === undefined) {
+    throw new UsageError(`${url} has no chain`, 'Back one up first: `ledgerhold backup --node NAME`.');
+  }
+  throw new UsageError(`${url} has ${nodes.length} chains`, `Name one with --node: ${nodes.join(', ')}.`);
+}

@@ -1,0 +1,44 @@
+import { getInitialSettings } from '../../../config/every.ts';
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { hasReachedFileLimit } from '../../../core/chain/chain.ts';
+import { REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
+import { getIntervalSeconds } from '../../../core/chain/settings.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { readCurrentSettings } from '../../../vault/chain/settings.ts';
+import { type ChainStanding, chainStandingOf } from '../../backup/chain/standing.ts';
+import { getAgeSeconds, isOverdue } from './overdue.ts';
+
+export interface ChainStatus extends ChainStanding {
+  readonly everySeconds: number;
+  readonly enabled: boolean;
+  readonly overdue: boolean;
+  /** The last run reached its file limit, and the next one continues it. */
+  readonly unfinished: boolean;
+  /** The seconds since the recovery point. */
+  readonly rpoSeconds: number | undefined;
+}
+
+/** Reads a chain's status. Its schedule is the one in the vault, which overrides the config's. */
+export async function readChainStatus(
+  vault: Vault,
+  node: EthereumNode,
+  { now, configuredAt }: { readonly now: Date; readonly configuredAt: Date },
+): Promise<ChainStatus> {
+  const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
+  const stored = await chainStandingOf(vault, node.name, now);
+  const { last, recoveryPoint } = stored;
+  const schedule = { enabled: settings.enabled, everySeconds: getIntervalSeconds(settings) };
+  return {
+    ...stored,
+    ...schedule,
+    overdue: isOverdue({ ...stored, ...schedule, configuredAt }, now),
+    unfinished: last !== undefined && hasReachedFileLimit(last.value),
+    rpoSeconds: recoveryPoint === undefined ? undefined : getAgeSeconds(recoveryPoint, now),
+  };
+}
+
+/** Returns one warning for as long as the alarm BLOCKS_REPLACED lasts. */
+export const listChainWarnings = ({ node, replaced }: ChainStatus, now: Date): string[] =>
+  replaced.some(({ at }) => now.getTime() - Date.parse(at) <= REPLACED_ALARM_MS)
+    ? [`Final blocks of ${node} were replaced. Follow docs/runbooks/blocks-replaced.md.`]
+    : [];

@@ -1,0 +1,173 @@
+import * as z from 'zod';
+import { ChainManifest } from '../../../core/chain/chain.ts';
+import { Backlog, Replaced } from '../../../core/chain/observations.ts';
+import type { Finding } from '../../../core/proof.ts';
+import { RestoreEntry } from '../../../core/restore/restore-log.ts';
+import { Takeover } from '../../../core/restore/takeover.ts';
+import { DrillRecord, listUnopenedComponents } from '../../../core/sets/drill.ts';
+import { Lease } from '../../../core/sets/manifest.ts';
+import type { Json } from '../../shared/json.ts';
+import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
+import type { ChainStatus } from './chain-status.ts';
+import { MemberStatusJson, toMemberStatusJson, toUnreadableMemberJson, UnreadableMemberJson } from './member-json.ts';
+import type { NodeStatus } from './node-status.ts';
+import type { NetworkStatus } from './status.ts';
+
+const commonFields = {
+  node: z.string(),
+  enabled: z.boolean(),
+  everySeconds: z.number(),
+  overdue: z.boolean(),
+  /** The newest attempt, if it failed after the newest backup. */
+  failed: Lease.pick({ slot: true, fence: true, at: true, error: true }).nullable(),
+  /** A drill after `drill` whose outcome is unknown. */
+  laterDrill: DrillRecord.optional(),
+  damaged: z.array(z.object({ key: z.string(), code: z.string(), text: z.string() })),
+};
+
+const LeftDatabaseJson = z.object({
+  database: z.string(),
+  kind: z.enum(['unfinished', 'before', 'taken-back']),
+  set: z.string(),
+  plan: z.string().nullable(),
+  at: z.string().nullable(),
+  removable: z.boolean(),
+  when: z.string(),
+  server: z.string(),
+  bytes: z.number().nullable(),
+  /** The command that removes the database. */
+  remove: z.string(),
+});
+
+const LastSetJson = z.object({
+  set: z.string(),
+  slot: z.string(),
+  sealedAt: z.string(),
+  verdict: VerdictStatus,
+  identities: IdentitiesJson.optional(),
+  age: z.object({ state: z.enum(['young', 'aging', 'old']), days: z.number(), limitDays: z.number() }).optional(),
+  upgraded: z.string().optional(),
+});
+
+const NodeStatusJson = z.object({
+  ...commonFields,
+  kept: z.int(),
+  last: LastSetJson.nullable(),
+  rpoSeconds: z.record(z.string(), z.number()),
+  /** Null if the archived logs could not be queried. */
+  rpoByLogSeconds: z.record(z.string(), z.number()).nullable().optional(),
+  inProgress: z.object({ run: z.string(), since: z.string(), step: z.string() }).nullable(),
+  /** The error for which Step Functions could not be queried. */
+  unasked: z.string().optional(),
+  /** Null if the database servers could not be queried. */
+  leftDatabases: z.array(LeftDatabaseJson).nullable(),
+  running: z.array(Lease.pick({ slot: true, fence: true, holder: true, at: true })),
+  drill: DrillRecord.extend({ notOpened: z.array(z.string()) }).nullable(),
+  takeover: Takeover.optional(),
+  holders: z.array(z.object({ at: z.string(), state: z.enum(['active', 'paused', 'unknown']) })).optional(),
+  restored: RestoreEntry.optional(),
+});
+
+const ChainStatusJson = z.object({
+  ...commonFields,
+  files: z.int(),
+  bytes: z.number(),
+  orphaned: z.int(),
+  last: ChainManifest.pick({ seq: true, slot: true, sealedAt: true, head: true }).nullable(),
+  unfinished: z.boolean(),
+  rpoSeconds: z.number().nullable(),
+  backlog: Backlog.nullable(),
+  replaced: z.array(Replaced.extend({ at: z.string(), set: z.string() })),
+  drill: DrillRecord.nullable(),
+  inProgress: z.object({ run: z.string(), since: z.string() }).nullable(),
+});
+
+export const StatusJson = z.object({
+  network: z.string(),
+  vault: z.string(),
+  nodes: z.array(NodeStatusJson),
+  chains: z.array(ChainStatusJson),
+  members: z.array(z.union([MemberStatusJson, UnreadableMemberJson])),
+  warnings: z.array(z.string()),
+});
+
+export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
+  network: result.network,
+  vault: result.vault,
+  nodes: result.nodes.map(toNodeStatusJson),
+  chains: result.chains.map(toChainStatusJson),
+  members: [
+    ...result.members.map(({ status }) => toMemberStatusJson(status)),
+    ...result.unreadableMembers.map(toUnreadableMemberJson),
+  ],
+  warnings: result.warnings,
+});
+
+export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> {
+  const { drill, logLag, leftDatabases, executionsError } = node;
+  return {
+    node: node.node,
+    enabled: node.enabled,
+    everySeconds: node.everySeconds,
+    kept: node.kept,
+    overdue: node.overdue,
+    last: toLastSetJson(node),
+    rpoSeconds: node.rpoSeconds,
+    ...(logLag && { rpoByLogSeconds: logLag.unasked === undefined ? logLag.answer : null }),
+    inProgress: node.inProgress ?? null,
+    ...(executionsError !== undefined && { unasked: executionsError }),
+    leftDatabases: leftDatabases.unasked === undefined ? leftDatabases.answer : null,
+    running: node.running.map(({ slot, fence, holder, at }) => ({ slot, fence, holder, at })),
+    failed: toFailedRunJson(node.failed),
+    drill: drill === undefined ? null : { ...drill, notOpened: listUnopenedComponents(drill) },
+    ...(node.laterDrill && { laterDrill: node.laterDrill }),
+    ...(node.takeover && { takeover: node.takeover }),
+    ...(node.holders && { holders: node.holders }),
+    ...(node.restored && { restored: node.restored }),
+    damaged: node.damaged.map(toDamageJson),
+  };
+}
+
+function toLastSetJson({ last, age, upgraded }: NodeStatus): Json<typeof LastSetJson> | null {
+  if (last === undefined) return null;
+  const { node, seq, slot, sealedAt, verdict } = last.value;
+  return {
+    set: `${node}/${seq}`,
+    slot,
+    sealedAt,
+    verdict: verdict.status,
+    ...toIdentitiesField(last.value),
+    ...(age && { age }),
+    ...(upgraded !== undefined && { upgraded }),
+  };
+}
+
+function toChainStatusJson(chain: ChainStatus): Json<typeof ChainStatusJson> {
+  const { node, enabled, everySeconds, files, bytes, orphaned, overdue } = chain;
+  const last = chain.last?.value;
+  const [lease] = chain.running;
+  return {
+    node,
+    enabled,
+    everySeconds,
+    files,
+    bytes,
+    orphaned,
+    overdue,
+    last: last === undefined ? null : { seq: last.seq, slot: last.slot, sealedAt: last.sealedAt, head: last.head },
+    unfinished: chain.unfinished,
+    rpoSeconds: chain.rpoSeconds ?? null,
+    backlog: chain.backlog ?? null,
+    replaced: chain.replaced,
+    drill: chain.drill ?? null,
+    ...(chain.laterDrill && { laterDrill: chain.laterDrill }),
+    inProgress: lease === undefined ? null : { run: lease.slot, since: lease.at },
+    failed: toFailedRunJson(chain.failed),
+    damaged: chain.damaged.map(toDamageJson),
+  };
+}
+
+const toFailedRunJson = (lease: Lease | undefined) =>
+  lease === undefined ? null : { slot: lease.slot, fence: lease.fence, at: lease.at, error: lease.error };
+
+const toDamageJson = ({ about, code, text }: Finding) => ({ key: about, code, text });

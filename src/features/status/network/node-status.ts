@@ -1,0 +1,108 @@
+import { getIntervalSeconds } from '../../../config/every.ts';
+import { runsOnAws } from '../../../config/from-aws.ts';
+import type { SetNode } from '../../../config/nodes.ts';
+import { isSetNode } from '../../../config/order.ts';
+import { getPayloadNodes } from '../../../config/payloads.ts';
+import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import type { Config } from '../../../config/schema.ts';
+import type { Executions } from '../../../core/executions.ts';
+import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { executionsOfAll } from '../../backup/deployment.ts';
+import {
+  askedOr,
+  type InProgress,
+  inProgressOf,
+  type Live,
+  liveExecutions,
+  withoutGone,
+} from '../../backup/in-progress.ts';
+import { type Standing, standingOf } from '../../backup/standing.ts';
+import type { Context } from '../../shared/context.ts';
+import type { ExternalState, ExternalStateReader } from './external-state.ts';
+import { getAgeSeconds, isOverdue } from './overdue.ts';
+
+/** The status of a node that is backed up in sets. */
+export interface NodeStatus extends Standing, ExternalState {
+  readonly everySeconds: number;
+  readonly enabled: boolean;
+  readonly overdue: boolean;
+  /** By component: the seconds since its newest capture started. */
+  readonly rpoSeconds: Readonly<Record<string, number>>;
+  readonly inProgress: InProgress | undefined;
+  /** The age of the newest set. */
+  readonly age?: SetAge;
+  /** The error for which Step Functions could not be queried. */
+  readonly executionsError?: string;
+}
+
+/** Reads the status of the config's nodes that have sets, including the private payloads of chains. */
+export async function readNodeStatuses(
+  ctx: Context,
+  { now, configuredAt }: { readonly now: Date; readonly configuredAt: Date },
+  readExternalState: ExternalStateReader,
+): Promise<NodeStatus[]> {
+  const { config } = ctx;
+  const vault = await ctx.openVault();
+  const executions = await queryExecutions(config);
+  const statuses: NodeStatus[] = [];
+  for (const node of [...config.nodes.filter(isSetNode), ...getPayloadNodes(config)]) {
+    const runs = await readRuns(vault, node, executions, now);
+    const { last, capturedAt } = runs;
+    const schedule = { everySeconds: getIntervalSeconds(node), enabled: node.enabled };
+    const ages = Object.entries(capturedAt).map(([component, at]) => [component, getAgeSeconds(at, now)] as const);
+    statuses.push({
+      ...runs,
+      ...schedule,
+      overdue: isOverdue({ ...runs, ...schedule, configuredAt }, now),
+      rpoSeconds: Object.fromEntries(ages),
+      ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestorePolicy(node)) }),
+      ...(await readExternalState(node, last)),
+    });
+  }
+  return statuses;
+}
+
+/** What Step Functions reports. Empty if no node is backed up on AWS. */
+interface AwsExecutions {
+  readonly client?: Executions;
+  readonly running?: Live | undefined;
+  readonly error?: string | undefined;
+}
+
+async function queryExecutions(config: Config): Promise<AwsExecutions> {
+  const deployed = config.nodes.filter((node) => runsOnAws(config, node)).map(({ name }) => name);
+  const clients = deployed.length === 0 ? [] : await executionsOfAll(config, deployed);
+  // Any of the clients can describe any execution, by its id.
+  const [client] = clients;
+  if (client === undefined) return {};
+  const { answer, unasked } = await askedOr<Live | undefined>(() => liveExecutions(clients), undefined);
+  return { client, running: answer, error: unasked };
+}
+
+/** Reads a node's runs from the vault, and corrects them with what Step Functions knows. */
+async function readRuns(
+  vault: Vault,
+  node: SetNode,
+  { client, running, error }: AwsExecutions,
+  now: Date,
+): Promise<Standing & Pick<NodeStatus, 'inProgress' | 'executionsError'>> {
+  const stored = await standingOf(vault, node.name, now);
+  const corrected =
+    running === undefined || client === undefined
+      ? stored
+      : (await askedOr(() => withoutGone(stored, running, client), stored)).answer;
+  const progress = await askedOr(
+    () => inProgressOf(vault, corrected, running ?? [], client),
+    await inProgressOf(vault, corrected, [], undefined),
+  );
+  const executionsError = error ?? progress.unasked;
+  return { ...corrected, inProgress: progress.answer, ...(executionsError !== undefined && { executionsError }) };
+}
+
+/** When the newest set's oldest capture started. Changes after that time may be missing from the set. */
+const getOldestCaptureTime = ({ last, capturedAt }: Standing): string =>
+  Object.values(capturedAt).reduce(
+    (oldest, at) => (Date.parse(at) < Date.parse(oldest) ? at : oldest),
+    last?.value.sealedAt ?? '',
+  );

@@ -1,0 +1,108 @@
+import * as z from 'zod';
+import { FileCompression } from '../../../core/chain/chain.ts';
+import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
+import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
+import type { Json } from '../../shared/json.ts';
+import { CostJson, toCostJson } from '../cost/json.ts';
+import type { NodeBackupPlan } from './node-plan.ts';
+import type { BackupPlan, ChainBackupPlan } from './plan.ts';
+
+const commonFields = { node: z.string(), protocol: z.string(), everySeconds: z.number(), rpoSeconds: z.number() };
+
+const NodePlanJson = z.object({
+  ...commonFields,
+  rpoByLogSeconds: z.number().optional(),
+  waves: z.array(z.array(z.string())),
+  /** Pairs of components: the first is captured before the second. */
+  order: z.array(z.tuple([z.string(), z.string()])),
+  reasons: z.record(z.string(), z.string()),
+  calls: z.record(z.string(), z.string()),
+  retention: z.array(
+    z.object({
+      set: z.string(),
+      keep: z.boolean(),
+      reasons: z.array(z.string()),
+      snapshots: z.array(z.string()).optional(),
+    }),
+  ),
+  warnings: z.array(z.string()),
+});
+
+const ChainPlanJson = z.object({
+  ...commonFields,
+  client: z.string(),
+  next: z.int(),
+  validators: z.array(z.string()),
+  agreement: z.union([z.literal('all'), z.int()]),
+  confirmations: z.int(),
+  blocksPerFile: z.int(),
+  compression: FileCompression,
+});
+
+const SnapshotBudgetJson = z.object({
+  kind: SnapshotKind,
+  /** The most snapshots that exist at one time. Null if retention sets no limit. */
+  most: z.number().nullable(),
+  limit: z.number(),
+  failsOnDay: z.number().optional(),
+  warning: z.string().optional(),
+  remedy: z.string().optional(),
+});
+
+export const BackupPlanJson = z.object({
+  network: z.string(),
+  vault: z.string(),
+  encrypted: z.string(),
+  nodes: z.array(NodePlanJson),
+  chains: z.array(ChainPlanJson),
+  snapshots: z.array(SnapshotBudgetJson),
+  cost: CostJson.nullable(),
+});
+
+export const toBackupPlanJson = (plan: BackupPlan): Json<typeof BackupPlanJson> => ({
+  network: plan.network,
+  vault: plan.vault,
+  encrypted: plan.encrypted,
+  nodes: plan.nodes.map(toNodePlanJson),
+  chains: plan.chains.map(toChainPlanJson),
+  snapshots: plan.snapshotBudgets.map(({ overrun, ...budget }) => ({
+    ...budget,
+    ...(overrun && { warning: overrun.text, remedy: overrun.remedy }),
+  })),
+  cost: plan.cost === undefined ? null : toCostJson(plan.cost),
+});
+
+function toNodePlanJson(nodePlan: NodeBackupPlan): Json<typeof NodePlanJson> {
+  const { prepared, everySeconds, calls, logs, retention = [], warnings } = nodePlan;
+  const { node, plan } = prepared;
+  return {
+    node: node.name,
+    protocol: node.protocol,
+    everySeconds,
+    rpoSeconds: everySeconds,
+    ...(logs.rds.length > 0 && { rpoByLogSeconds: LOG_BEHIND_SECONDS }),
+    waves: plan.waves,
+    order: plan.order,
+    reasons: plan.reasons,
+    calls: Object.fromEntries(calls),
+    retention: retention.map(({ snapshots, ...decision }) => ({
+      ...decision,
+      ...(snapshots.length > 0 && { snapshots }),
+    })),
+    warnings,
+  };
+}
+
+const toChainPlanJson = ({ node, everySeconds, next }: ChainBackupPlan): Json<typeof ChainPlanJson> => ({
+  node: node.name,
+  protocol: node.protocol,
+  client: node.client,
+  everySeconds,
+  rpoSeconds: everySeconds,
+  next,
+  validators: node.validators.map(({ name }) => name),
+  agreement: node.agreement,
+  confirmations: node.confirmations,
+  blocksPerFile: node.blocksPerFile,
+  compression: node.compression,
+});

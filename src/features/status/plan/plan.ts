@@ -1,0 +1,94 @@
+import { getIntervalSeconds } from '../../../config/every.ts';
+import { isVaultPendingDeployment } from '../../../config/for-deployment.ts';
+import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import type { Config } from '../../../config/schema.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
+import { chainStandingOf } from '../../backup/chain/standing.ts';
+import { snapshotBudgetsOf, type ToldBudget } from '../../backup/snapshot-budget.ts';
+import { vaultToCome } from '../../backup/vault-to-come.ts';
+import { selectNodes } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { estimateNetworkCost, type MonthlyCost } from '../cost/cost.ts';
+import { type NodeBackupPlan, planNodeBackup } from './node-plan.ts';
+
+export interface BackupPlanRequest {
+  /** Default: all enabled nodes. */
+  readonly node?: string;
+  /** A JSON file with prices in US dollars, which override the built-in ones. */
+  readonly prices?: string;
+  /** Replaces `pg_dump`, for the demo. */
+  readonly dumper?: Dumper;
+}
+
+export interface ChainBackupPlan {
+  readonly node: EthereumNode;
+  readonly everySeconds: number;
+  /** The first block that the next run exports. */
+  readonly next: number;
+}
+
+export interface BackupPlan {
+  readonly network: string;
+  /** The vault's URL, or a placeholder if `isVaultPending`. */
+  readonly vault: string;
+  /** The config names no vault, because `cdk deploy` will create it. */
+  readonly isVaultPending: boolean;
+  /** Describes how artifacts are encrypted. */
+  readonly encrypted: string;
+  /** The file or the KMS key that signs. */
+  readonly signingKey: string;
+  readonly nodes: readonly NodeBackupPlan[];
+  readonly chains: readonly ChainBackupPlan[];
+  readonly snapshotBudgets: readonly ToldBudget[];
+  /** Undefined if no part of the network is on AWS. */
+  readonly cost: MonthlyCost | undefined;
+}
+
+/**
+ * Works out what the next backup would do and cost. Reads the config's secrets, the vault, and the lists of RDS and volume
+ * snapshots. Calls no database and no node. The context's config may be parsed with `parseForPlan`.
+ */
+export async function planBackups(ctx: Context, request: BackupPlanRequest = {}): Promise<BackupPlan> {
+  const { config } = ctx;
+  const isVaultPending = isVaultPendingDeployment(ctx.configFile, ctx.configText);
+  const vault = isVaultPending ? vaultToCome : await ctx.openVault();
+  const selected = selectNodes(config, request.node);
+  const chains: ChainBackupPlan[] = [];
+  for (const node of selected.filter(isChainNode)) chains.push(await planChainBackup(vault, node, ctx.clock.now()));
+  const nodes: NodeBackupPlan[] = [];
+  for (const node of selected.filter((each) => !isChainNode(each))) {
+    nodes.push(await planNodeBackup(ctx, vault, node, request.dumper ?? PG_DUMP));
+  }
+  return {
+    network: config.network,
+    vault: vault.url,
+    isVaultPending,
+    encrypted: describeEncryption(config),
+    signingKey: config.signing.keyFile ?? config.signing.kms ?? '',
+    nodes,
+    chains,
+    cost: await estimateNetworkCost(ctx, { nodes, chains }, vault, request.prices),
+    snapshotBudgets: snapshotBudgetsOf(config),
+  };
+}
+
+async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
+  const { last } = await chainStandingOf(vault, node.name, now);
+  return { node, everySeconds: getIntervalSeconds(node), next: (last?.value.head?.number ?? -1) + 1 };
+}
+
+function describeEncryption(config: Config): string {
+  const { encryption } = config;
+  if (encryption === 'none') {
+    const onAws = config.nodes.some((node) => runsOnAws(config, node));
+    return onAws && !config.nodes.some((node) => writesUnencrypted(config, node))
+      ? 'by the key of the deployed stack'
+      : 'NO: encryption: none';
+  }
+  if (encryption.kms !== undefined) return `by KMS, ${encryption.kms}`;
+  return `by age, to ${formatCount(encryption.recipients.length, 'recipient')}`;
+}

@@ -1,0 +1,95 @@
+import * as z from 'zod';
+import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
+import { getSetBytes } from '../../../core/sets/chunks.ts';
+import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
+import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
+import type { Json } from '../../shared/json.ts';
+import type { SetDetails } from './details.ts';
+import type { ListedSet, ReadableSet, SetList } from './list.ts';
+
+export const VerdictStatus = z.enum(['proven', 'unknown', 'violated']);
+
+/** Whether a set has the node's identities, and if not, why. */
+export const IdentitiesJson = z.object({
+  state: z.enum(['held', 'missing', 'kept-elsewhere']),
+  why: z.string().optional(),
+  error: z.string().optional(),
+  remedy: z.string().optional(),
+  lastIn: z.string().optional(),
+});
+
+/** Empty if the ledger has no identities. */
+export function toIdentitiesField(manifest: Manifest): { readonly identities?: Json<typeof IdentitiesJson> } {
+  const identities = getIdentitiesState(manifest);
+  return identities === undefined ? {} : { identities };
+}
+
+const SetJson = z.object({
+  set: z.string(),
+  ...Manifest.pick({ node: true, seq: true, slot: true, fence: true, reason: true, sealedAt: true }).shape,
+  verdict: VerdictStatus,
+  state: z.enum(['kept', 'expired']),
+  bytes: z.number(),
+  components: z.array(z.string()),
+  /** The manifest's SHA-256. */
+  manifest: z.string(),
+  identities: IdentitiesJson.optional(),
+  signature: z.enum(['good', 'wrong', 'missing', 'untrusted']).optional(),
+});
+
+const UnreadableSetJson = z.object({
+  set: z.string(),
+  node: z.string(),
+  seq: z.int(),
+  state: z.enum(['damaged', 'unreadable']),
+  error: z.string(),
+});
+
+export const SetListJson = z.object({ vault: z.string(), sets: z.array(z.union([SetJson, UnreadableSetJson])) });
+
+export const toSetListJson = ({ vault, sets }: SetList): Json<typeof SetListJson> => ({
+  vault,
+  sets: sets.map(toListedSetJson),
+});
+
+export const SetDetailsJson = SetJson.extend({
+  signed: Manifest,
+  /** By component. A missing receipt is left out. */
+  receipts: z.record(z.string(), z.object({ start: StartReceipt.optional(), end: EndReceipt.optional() })),
+  tombstone: Tombstone.optional(),
+});
+
+export const toSetDetailsJson = (set: SetDetails): Json<typeof SetDetailsJson> => ({
+  ...toSetJson(set),
+  signed: set.manifest.value,
+  receipts: Object.fromEntries(
+    [...set.receipts].map(([component, { start, end }]) => [component, { start: start?.value, end: end?.value }]),
+  ),
+  ...(set.tombstone && { tombstone: set.tombstone.value }),
+});
+
+function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof UnreadableSetJson> {
+  if (!('fault' in set)) return toSetJson(set);
+  const [node = '', seq] = set.id.split('/');
+  return { set: set.id, node, seq: Number(seq), state: set.state, error: set.fault.message };
+}
+
+function toSetJson({ id, manifest, state, signature }: ReadableSet): Json<typeof SetJson> {
+  const { node, seq, slot, fence, reason, sealedAt, verdict, components } = manifest.value;
+  return {
+    set: id,
+    node,
+    seq,
+    slot,
+    fence,
+    reason,
+    sealedAt,
+    verdict: verdict.status,
+    state,
+    bytes: getSetBytes(manifest.value),
+    components: components.map(({ component }) => component),
+    manifest: manifest.sha256,
+    ...toIdentitiesField(manifest.value),
+    ...(signature !== undefined && { signature }),
+  };
+}

@@ -1,0 +1,52 @@
+import { isReadable, listSets, listVaultNodes, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { checkSetSignatures, type SignatureStatus } from './signatures.ts';
+
+export interface ReadableSet extends StoredSet {
+  readonly state: 'kept' | 'expired';
+  /** Undefined if no public keys were given. */
+  readonly signature: SignatureStatus | undefined;
+}
+
+/** `unreadable`: the manifest has the format of a newer version. */
+export type ListedSet = ReadableSet | (UnreadableSet & { readonly state: 'damaged' | 'unreadable' });
+
+export interface SetList {
+  readonly status: 'SETS' | 'NO_SETS' | 'DAMAGED';
+  /** The vault's URL. */
+  readonly vault: string;
+  readonly sets: readonly ListedSet[];
+  readonly areSignaturesChecked: boolean;
+  /** The vault's chains. Listed only if there are no sets, to show what the vault has instead. */
+  readonly chains: readonly string[];
+}
+
+/** Lists the sets of one node, or of all. Verifies only their signatures, and only if public keys are given. */
+export async function listVaultSets(ctx: VaultContext, request: { readonly node?: string } = {}): Promise<SetList> {
+  const vault = await ctx.openVault();
+  const stored: (StoredSet | UnreadableSet)[] = [];
+  for (const node of request.node === undefined ? await listVaultNodes(vault) : [request.node]) {
+    for await (const set of listSets(vault, node)) stored.push(set);
+  }
+  const signatures = await checkSetSignatures(ctx, stored.filter(isReadable));
+  const sets = stored.map((set): ListedSet => {
+    if (isReadable(set)) return toReadableSet(set, signatures?.get(set.id));
+    return { ...set, state: set.fault.kind === 'violation' ? 'damaged' : 'unreadable' };
+  });
+  return {
+    status: sets.some(isDamaged) ? 'DAMAGED' : sets.length === 0 ? 'NO_SETS' : 'SETS',
+    vault: vault.url,
+    sets,
+    areSignaturesChecked: signatures !== undefined,
+    chains: sets.length === 0 ? await listVaultNodes(vault, 'chain') : [],
+  };
+}
+
+export const toReadableSet = (set: StoredSet, signature: SignatureStatus | undefined): ReadableSet => ({
+  ...set,
+  state: set.tombstone === undefined ? 'kept' : 'expired',
+  signature,
+});
+
+const isDamaged = (set: ListedSet): boolean =>
+  'fault' in set ? set.state === 'damaged' : set.signature === 'wrong' || set.signature === 'missing';

@@ -1,0 +1,23 @@
+import { getSignatureKey } from '../../../vault/layout.ts';
+import type { StoredSet } from '../../../vault/manifests.ts';
+import { checkSigned, loadTrustedKeys } from '../../../vault/trust.ts';
+import type { VaultContext } from '../../shared/context.ts';
+
+export type SignatureStatus = Awaited<ReturnType<typeof checkSigned>>;
+
+/** Checks the signature of each set's manifest, by set id. Undefined unless the caller gave public keys explicitly. */
+export async function checkSetSignatures(
+  ctx: VaultContext,
+  sets: readonly StoredSet[],
+): Promise<ReadonlyMap<string, SignatureStatus> | undefined> {
+  if (ctx.access.publicKey === undefined) return undefined;
+  const vault = await ctx.openVault();
+  const trust = await loadTrustedKeys(vault, await ctx.readTrustedKeys());
+  const signatures = new Map<string, SignatureStatus>();
+  for (const { id, manifest } of sets) {
+    const { key, bytes, value } = manifest;
+    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+    signatures.set(id, signature);
+  }
+  return signatures;
+}

@@ -1,0 +1,154 @@
+import { expect, test } from '@jest/globals';
+import { RetainedUnusable } from '../../../../src/aws/retained.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { NetworkName } from '../../../../src/core/names.ts';
+import { VaultUnavailable } from '../../../../src/core/vault.ts';
+import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { collectFindingsIfPermitted } from '../../../../src/features/doctor/deploy/check.ts';
+import { createRetainedCheck } from '../../../../src/features/doctor/deploy/retained.ts';
+import { claimVaultFormat } from '../../../../src/vault/format.ts';
+import { updateMember } from '../../../../src/vault/members/members.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+
+const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-000000000001';
+const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/p-1/identities-AbCdEf';
+const RETAINED = `, retained: { bucket: old, keys: { vault: '${KEY}', backups: '${KEY}', signing: '${KEY}' } }`;
+const NAMED = `vault: { s3: { bucket: old, prefix: acme } }\nsigning: { kms: '${KEY}' }\nencryption: { kms: '${KEY}' }`;
+
+const context = (retained: string, more = ''): DeployContext => {
+  const text = `network: acme
+aws: { account: '111111111111', region: eu-central-1${retained} }
+nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
+${more}
+`;
+  return { config: parseForDeployment('ledgerhold.yaml', text), nodes: [] } as unknown as DeployContext;
+};
+
+/** A bucket: a vault for each prefix; the empty one has all keys. */
+function bucket() {
+  const vaults = new Map<string, MemoryVault>();
+  const open = async ({ prefix = '' }: { readonly prefix?: string | undefined }) => {
+    if (prefix !== '') return vaults.get(prefix) ?? new MemoryVault();
+    const whole = new MemoryVault();
+    for (const [name, vault] of vaults)
+      for (const [key, body] of vault.objects) whole.objects.set(`${name}/${key}`, body);
+    return whole;
+  };
+  const vaultOf = async (network: string) => {
+    const vault = new MemoryVault();
+    await claimVaultFormat(vault, NetworkName.parse(network));
+    vaults.set(network, vault);
+    return vault;
+  };
+  return { open, vaultOf };
+}
+
+const LEFT = { secrets: [] as string[] };
+
+async function said(
+  { open }: ReturnType<typeof bucket>,
+  given: DeployContext,
+  look: () => Promise<typeof LEFT> = async () => LEFT,
+  isDeployed = false,
+) {
+  const findings = await collectFindingsIfPermitted(() =>
+    createRetainedCheck({ open, discoverResources: look, findSecrets: look, isDeployed: async () => isDeployed }).run(
+      given,
+    ),
+  );
+  return findings.map(({ level, text, remedy }) => [level, text, remedy ?? ''].join(' '));
+}
+
+test('a retained vault of this network, with its keys, is well', async () => {
+  const s3 = bucket();
+  await s3.vaultOf('acme');
+  expect(await said(s3, context(RETAINED))).toEqual([
+    'ok memory: belongs to acme ',
+    'ok the keys and secrets of the earlier deployment can be used ',
+  ]);
+});
+
+test('the vault of another network, and an empty bucket, are refused', async () => {
+  const s3 = bucket();
+  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail memory: is empty Correct `aws.retained.bucket`/);
+  await s3.vaultOf('other');
+  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail memory: has no vault of acme, but one of other/);
+});
+
+test('a vault that goes on in a newer format is refused', async () => {
+  const s3 = bucket();
+  const vault = await s3.vaultOf('acme');
+  vault.objects.set('format-2.json', Buffer.from('{}'));
+  expect((await said(s3, context(RETAINED)))[0]).toMatch(/^fail format-2.json says .* newer format.* Deploy with that/);
+});
+
+test('members of the vault are held against those of the config', async () => {
+  const s3 = bucket();
+  const vault = await s3.vaultOf('acme');
+  const registry = { vault, clock: { now: () => new Date(0) }, network: NetworkName.parse('acme'), by: 'a test' };
+  for (const [member, account] of Object.entries({ 'bank-a': '2', 'bank-b': '3', 'bank-c': '4' })) {
+    const place = { bucket: `${member}-files`, region: 'eu-central-1', account: account.repeat(12) };
+    await updateMember(registry, member, { what: 'register', destination: { kind: 'bucket', ...place } });
+  }
+  const member = (id: string, account: string) =>
+    `{ id: ${id}, account: '${account.repeat(12)}', bucket: ${id}-files, region: eu-central-1 }`;
+  const members = `members: [${member('bank-a', '2')}, ${member('bank-b', '9')}]`;
+  expect((await said(s3, context(RETAINED, members))).slice(0, -1)).toEqual([
+    expect.stringMatching(/^fail bank-b has registered a bucket of account 3{12}, and the config says 9{12}/),
+    expect.stringMatching(/^warn bank-c of account 4{12} is a member in the vault, but not in the config/),
+  ]);
+});
+
+test('a secret that `aws.retained` lacks would be created again', async () => {
+  const s3 = bucket();
+  await s3.vaultOf('acme');
+  const found = await said(s3, context(RETAINED), async () => ({ secrets: [SECRET] }));
+  expect(found[1]).toMatch(/^fail `aws.retained` lacks arn:\S+, whose .* Run `ledgerhold init --retained` again/);
+});
+
+test('a key that is being deleted is refused with the way back', async () => {
+  const s3 = bucket();
+  await s3.vaultOf('acme');
+  const look = () => Promise.reject(new RetainedUnusable('the key K is PendingDeletion', 'Cancel it.'));
+  expect((await said(s3, context(RETAINED), look))[1]).toBe(
+    'fail RetainedUnusable: the key K is PendingDeletion Cancel it.',
+  );
+});
+
+test('a vault that is left, and that the config does not take up, is named', async () => {
+  const s3 = bucket();
+  expect(await said(s3, context('', NAMED))).toEqual([]);
+  await s3.vaultOf('acme');
+  expect(await said(s3, context('', NAMED))).toEqual([
+    expect.stringMatching(/^fail the vault old of an earlier deployment exists.*`ledgerhold init --retained`/),
+  ]);
+});
+
+test('secrets alone can be taken up', async () => {
+  const found = await said(bucket(), context(`, retained: { secrets: ['${SECRET}'] }`));
+  expect(found).toEqual(['ok the keys and secrets of the earlier deployment can be used ']);
+});
+
+test('a vault that is left is named, too, if only secrets are taken up', async () => {
+  const s3 = bucket();
+  await s3.vaultOf('acme');
+  const found = await said(s3, context(`, retained: { secrets: ['${SECRET}'] }`, NAMED));
+  expect(found).toEqual([
+    'ok the keys and secrets of the earlier deployment can be used ',
+    expect.stringMatching(/^fail the vault old of an earlier deployment exists.*`ledgerhold init --retained`/),
+  ]);
+});
+
+test('the vault of a network that is deployed is not left', async () => {
+  const s3 = bucket();
+  await s3.vaultOf('acme');
+  const found = await said(s3, context('', NAMED), undefined, true);
+  expect(found).toEqual([expect.stringMatching(/^ok acme is deployed already/)]);
+});
+
+test('what may not be asked is not checked', async () => {
+  const denied = () =>
+    Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
+  const found = await said({ ...bucket(), open: denied }, context(RETAINED));
+  expect(found[0]).toMatch(/^warn not checked: VaultUnavailable: s3:\/\/old refused/);
+});

@@ -1,0 +1,43 @@
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { readBucketState } from '../../../../src/aws/bucket-state.ts';
+import { createS3Client } from '../../../../src/aws/s3/client.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { collectFindingsIfPermitted, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { createSecondBucketCheck } from '../../../../src/features/doctor/deploy/second-vault.ts';
+import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
+
+const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
+const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
+
+let s3: FaultyS3;
+beforeEach(async () => {
+  s3 = await startFaultyS3();
+});
+afterEach(() => s3.stop());
+
+async function said(account: string): Promise<string[]> {
+  const second = `secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '${account}' } }`;
+  const config = parseForDeployment('ledgerhold.yaml', `network: acme\n${AWS}\n${second}\n${NODE}\n`);
+  const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
+  const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-west-1', credentials });
+  const check = createSecondBucketCheck(async () => ({ bucket, account: owner }) => {
+    return readBucketState({ client, bucket, ...(owner !== undefined && { account: owner }) });
+  });
+  const found = await collectFindingsIfPermitted(() => check.run({ config } as unknown as DeployContext));
+  return found.map(({ level, text }) => `${level} ${text}`);
+}
+
+/** "If the bucket does not exist or you do not have permission to access it, the HEAD request returns a generic 400 Bad Request, 403 Forbidden, or 404 Not Found" (HeadBucket, S3 API reference). */
+test.each([
+  [404, 'ok the name acme-second is free'],
+  [403, expect.stringMatching(/^warn acme-second exists, and these credentials may not look at it/)],
+])('an answer of %i', async (status, expected) => {
+  s3.plan('HeadBucket', { status, code: '' }, 5);
+  s3.plan('GetBucketVersioning', { status, code: status === 404 ? 'NoSuchBucket' : 'AccessDenied' }, 5);
+  expect(await said('222222222222')).toEqual([expected]);
+});
+
+test('a bucket of somebody else, and one of the account itself', async () => {
+  expect(await said('222222222222')).toEqual(['fail acme-second belongs to somebody else']);
+  expect(await said('111111111111')).toEqual([expect.stringMatching(/^warn acme-second exists in account 1{12}/)]);
+});

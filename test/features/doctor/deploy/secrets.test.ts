@@ -1,0 +1,64 @@
+import { expect, test } from '@jest/globals';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { SecretsUnavailable } from '../../../../src/core/sets/identities-secret.ts';
+import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import type { AccountNames } from '../../../../src/features/doctor/deploy/names.ts';
+import { createSecretsCheck } from '../../../../src/features/doctor/deploy/secrets.ts';
+
+const arn = (name: string, { region = 'eu-central-1', account = '1' } = {}) =>
+  `arn:aws:secretsmanager:${region}:${account.repeat(12)}:secret:${name}-AbCdEf`;
+
+/** The findings for a database and a validator's RPC whose addresses are these secrets. */
+async function said(database: string, rpc: string, secret: AccountNames['secret']) {
+  const text = `network: acme
+aws: { account: '111111111111', region: eu-central-1 }
+nodes:
+  - { name: p-1, protocol: canton, components: { participant: { postgres: { url: { secretsManager: '${database}' } } } } }
+  - name: consortium
+    protocol: ethereum
+    client: geth
+    monitor: { rpc: 'https://rpc.example.com' }
+    validators: [{ name: a, rpc: { secretsManager: '${rpc}' } }]
+`;
+  const config = parseForDeployment('ledgerhold.yaml', text);
+  const findings = await createSecretsCheck(async () => ({ secret })).run({
+    config,
+    nodes: [],
+  } as unknown as DeployContext);
+  return findings.map(({ level, text: found }) => `${level} ${found}`);
+}
+
+test('secrets that exist are well, and each is asked for once', async () => {
+  const asked: string[] = [];
+  const found = await said(arn('db'), arn('rpc'), async (id) => {
+    asked.push(id);
+    return 'exists';
+  });
+  expect(found).toEqual(['ok all 2 exist']);
+  expect(asked).toEqual([arn('db'), arn('rpc')]);
+});
+
+test('a missing secret, and one that is being deleted, are found with their place in the config', async () => {
+  const found = await said(arn('db'), arn('rpc'), async (id) => (id === arn('db') ? 'none' : 'being deleted'));
+  expect(found).toEqual([
+    `fail nodes[0].components.participant.postgres.url: there is no secret ${arn('db')}`,
+    `fail nodes[1].validators[0].rpc: the secret ${arn('rpc')} is being deleted`,
+  ]);
+});
+
+test('a secret in another Region or account is refused without a call', async () => {
+  const found = await said(arn('db', { region: 'us-east-1' }), arn('rpc', { account: '2' }), () => {
+    throw new Error('asked');
+  });
+  expect(found).toEqual([
+    expect.stringMatching(/^fail nodes\[0\].* is in us-east-1 of account 1{12}, and the steps run in eu-central-1/),
+    expect.stringMatching(/^fail nodes\[1\].* is in eu-central-1 of account 2{12}, /),
+  ]);
+});
+
+test('what may not be asked is not checked', async () => {
+  const found = await said(arn('db'), arn('rpc'), async (id) => {
+    throw new SecretsUnavailable(id, 'AccessDeniedException');
+  });
+  expect(found).toEqual([expect.stringMatching(/^warn not checked/), expect.stringMatching(/^warn not checked/)]);
+});

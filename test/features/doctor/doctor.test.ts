@@ -1,0 +1,30 @@
+import { expect, test } from '@jest/globals';
+import { runDeployDoctor, runDoctor } from '../../../src/features/doctor/doctor.ts';
+import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+const DISABLED_NODE = SET_NODE.replace('every: 4h', 'enabled: false');
+
+test('warnings leave the report healthy, and each check is announced', async () => {
+  const events: ProgressEvent[] = [];
+  const report = await runDoctor(await folder.load([DISABLED_NODE], { events }));
+  expect(report).toMatchObject({ status: 'HEALTHY', problemKinds: [] });
+  expect(report.checks[0]?.findings.map(({ level }) => level)).toEqual(['ok', 'warn']);
+  expect(events).toContainEqual({ type: 'progress', message: 'checking vault' });
+  assertMatchesSchema(DoctorJson, toDoctorJson(report));
+});
+
+test('a failed check becomes a finding with its kind, and the later checks still run', async () => {
+  const report = await runDoctor(await folder.load([DISABLED_NODE], { more: 'notify: { command: [./missing] }' }));
+  expect(report).toMatchObject({ status: 'UNHEALTHY', problemKinds: ['violation'] });
+  expect(report.checks.find(({ id }) => id === 'notify')?.findings).toMatchObject([{ level: 'fail' }]);
+  expect(report.checks.at(-1)?.id).toBe('machine');
+});
+
+test('before a deployment, a config without anything on AWS has only the finding that it is valid', async () => {
+  const report = await runDeployDoctor(await folder.load([SET_NODE]));
+  expect(toDoctorJson(report).findings).toEqual([{ check: 'config', level: 'ok', text: 'ledgerhold.yaml is valid' }]);
+});

@@ -1,0 +1,36 @@
+import { expect, test } from '@jest/globals';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { drillsCheck } from '../../../src/features/doctor/drills.ts';
+
+const found = (drills: string) => {
+  const config = parseConfig(
+    'ledgerhold.yaml',
+    `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+aws: { account: '111111111111', region: eu-central-1${drills} }
+nodes:
+  - { name: in-rds, protocol: canton, components: { participant: { rds: a } } }
+  - { name: dumped, protocol: canton, components: { participant: { postgres: { url: postgres://db/p } } } }
+  - { name: off, protocol: canton, enabled: false, components: { participant: { postgres: { url: postgres://db/q } } } }
+`,
+  );
+  return drillsCheck.run({ config } as unknown as CheckContext);
+};
+
+test('a node that AWS does not drill is a warning, with what to do', async () => {
+  expect(await found(', drills: { every: 30 days }')).toEqual([
+    { level: 'ok', text: 'in-rds' },
+    {
+      level: 'warn',
+      text: 'AWS does not drill dumped, which has no database in RDS',
+      remedy: expect.stringMatching(/ledgerhold drill --node dumped.*`open: true`/),
+    },
+  ]);
+});
+
+test('without drills on AWS there is nothing to say', async () => {
+  expect(await found('')).toEqual([]);
+});

@@ -1,0 +1,81 @@
+import { beforeEach, expect, test } from '@jest/globals';
+import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { createRdsCheck } from '../../../src/features/doctor/rds.ts';
+import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
+import { always } from '../../fakes/snapshots/world.ts';
+
+const text = `
+network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+nodes:
+  - name: p-1
+    protocol: canton
+    components:
+      participant: { rds: ledger-1 }
+      mediator: { rdsCluster: mediator-1 }
+      sequencer: { rds: sequencer-1 }
+`;
+let rds: FakeRds;
+
+beforeEach(() => {
+  rds = fakeRds({ now: () => new Date(0) });
+  rds.addInstance('ledger-1');
+  rds.addCluster('mediator-1');
+  rds.addInstance('sequencer-1');
+});
+
+const asked: (string | undefined)[] = [];
+
+async function found(more = '') {
+  const config = parseConfig('ledgerhold.yaml', text + more);
+  const context = { config, nodes: config.nodes.map((node) => ({ node })) } as unknown as CheckContext;
+  const isDefaultKey = async () => true;
+  const client = rds.client({ maxAttempts: 1 });
+  const check = createRdsCheck(async (region) => {
+    asked.push(region);
+    return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds: client, ...(copied && { isDefaultKey }) });
+  });
+  return (await check.run(context)).map(({ level, text: told }) => `${level} ${told}`);
+}
+
+test('sources that are well are told with engine and state', async () => {
+  expect(await found()).toEqual([
+    'ok participant: instance ledger-1, postgres 15.8, available',
+    'ok mediator: cluster mediator-1, aurora-postgresql 15.8, available',
+    'ok sequencer: instance sequencer-1, postgres 15.8, available',
+  ]);
+});
+
+test('a replica, a wrong kind, a bad state and what is missing each fail, and the others are looked at all the same', async () => {
+  rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
+  rds.world.clusters.delete('mediator-1');
+  rds.addInstance('sequencer-1', {}, always('inaccessible-encryption-credentials'));
+  const findings = await found();
+  expect(findings).toEqual([
+    expect.stringMatching(/^fail SourceUnusable: .*read replica of primary/),
+    expect.stringMatching(/^fail SourceUnusable: .*no cluster mediator-1/),
+    expect.stringMatching(/^fail SourceUnusable: .*inaccessible-encryption-credentials/),
+  ]);
+  rds.addInstance('sequencer-1', { DBClusterIdentifier: 'mediator-1' });
+  expect((await found())[2]).toMatch(/^fail .*cluster mediator-1/);
+  rds.addInstance('sequencer-1', {}, always('dreaming'));
+  expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
+});
+
+test('the default key fails where there is a second vault, and no encryption is warned about', async () => {
+  expect((await found('secondVault: { folder: ./second }\n'))[0]).toMatch(/^fail .*default key/);
+  rds.addInstance('ledger-1', { StorageEncrypted: false });
+  expect((await found()).slice(0, 2)).toEqual([
+    expect.stringMatching(/^ok participant/),
+    expect.stringMatching(/^warn participant: ledger-1 is not encrypted/),
+  ]);
+});
+
+test('they are looked for in the Region of the config', async () => {
+  await found("aws: { account: '111122223333', region: eu-central-2 }\n");
+  expect(asked.at(-1)).toBe('eu-central-2');
+});

@@ -1,0 +1,52 @@
+import { expect, test } from '@jest/globals';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { createSnapshotQuotaCheck } from '../../../src/features/doctor/snapshot-quota.ts';
+import { fakeRds } from '../../fakes/snapshots/rds.ts';
+
+const config = (components: string, more = '') =>
+  parseConfig(
+    'ledgerhold.yaml',
+    `
+network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+nodes: [{ name: p-1, protocol: canton, enabled: true, components: { participant: ${components} } }]
+${more}`,
+  );
+
+async function found(...given: Parameters<typeof config>) {
+  const context = { config: config(...given) } as unknown as CheckContext;
+  const client = fakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
+  return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
+}
+
+test('the account’s quota is enough for the default retention', async () => {
+  expect(await found('{ rds: ledger-1 }')).toMatchObject([
+    { level: 'ok', text: 'at most 27 manual snapshots of instances at a time; the quota is 100' },
+  ]);
+});
+
+test('a retention that needs more is a warning with the day and the change', async () => {
+  const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
+  expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
+  expect(finding?.remedy).toContain('a quota of 151');
+});
+
+test('nothing is asked without a database in RDS', async () => {
+  const never = () => Promise.reject(new Error('RDS was asked'));
+  const context = { config: config('{ postgres: { url: postgres://db/p } }') } as unknown as CheckContext;
+  expect(await createSnapshotQuotaCheck(never).run(context)).toEqual([]);
+});
+
+test('a quota of zero fails the first run', async () => {
+  const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
+  const rds = fakeRds({ now: () => new Date(0) });
+  rds.world.quota = 0;
+  const check = createSnapshotQuotaCheck(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
+  expect(await check.run(context)).toMatchObject([
+    { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },
+  ]);
+});

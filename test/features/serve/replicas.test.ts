@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { computePin, generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
+import { getSpoolFolder, Spool } from '../../../src/features/lightning/plugin/spool.ts';
+import type { Notification } from '../../../src/features/serve/alarm-board.ts';
+import { prepareServe } from '../../../src/features/serve/ports.ts';
+import { checkReplication } from '../../../src/features/serve/replication.ts';
+import { startReplica } from '../../fakes/lightning/replica.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { newKeys } from '../../support/sets/toy-sets.ts';
+
+const nodeKey = generatePrivateKey();
+const key = generatePrivateKey();
+
+test('serve tells once that a Lightning node has no replica, also if it goes on alone, and once that it has', async () => {
+  const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replicas-'));
+  const folder = join(cwd, 'bitcoin');
+  await mkdir(folder);
+  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(
+    join(cwd, 'ledgerhold.yaml'),
+    `network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes: [{ name: shop, protocol: lightning, folder: ${folder} }]
+notify: { command: [tee, -a, notices] }
+`,
+  );
+  // It never answers as a replica.
+  const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(silent, 'listening');
+  const replica = await startReplica({ folder: join(cwd, 'replica'), key, nodeKey });
+  const spool = Spool.open(getSpoolFolder(folder, 'alice'));
+  const signal = AbortSignal.any([]);
+  try {
+    const { ports } = await prepareServe(await loadTestContext({ cwd, signal }));
+    const notices = async (): Promise<Notification[]> => {
+      await checkReplication({ ...ports, pause: async () => {} }, signal);
+      const lines = await readFile(join(cwd, 'notices'), 'utf8').catch(() => '');
+      return lines.split('\n').flatMap((line) => (line === '' ? [] : (JSON.parse(line) as Notification)));
+    };
+    const use = (port: number, policy: Partial<PluginSettings> = {}) =>
+      writeSettings(folder, {
+        node: 'alice',
+        key: nodeKey,
+        lease: 1,
+        ...policy,
+        replica: { host: '127.0.0.1', port, pin: computePin(key) },
+      });
+
+    expect(await notices()).toEqual([]);
+    await use(replica.port);
+    expect(await notices()).toEqual([]);
+
+    await use((silent.address() as AddressInfo).port, { spool: { afterSeconds: 60, megabytes: 5 } });
+    const raised = {
+      alarm: 'REPLICA_FAILING',
+      node: 'shop',
+      state: 'raised',
+      what: expect.stringMatching(/replica at 127\.0\.0\.1:\d+ .*\. alice goes on alone after 60 s/),
+    };
+    expect(await notices()).toMatchObject([raised]);
+    for (const version of [7, 8]) {
+      spool.add({ version, statements: ['any'] }, 1000);
+      expect(await notices()).toHaveLength(1);
+    }
+    expect(await ports.replicas?.()).toMatchObject([
+      { problems: [expect.stringMatching(/^only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/)] },
+    ]);
+
+    await rm(getSpoolFolder(folder, 'alice'), { recursive: true });
+    await use(replica.port);
+    expect(await notices()).toMatchObject([raised, { alarm: 'REPLICA_FAILING', node: 'shop', state: 'cleared' }]);
+  } finally {
+    spool.close();
+    silent.close();
+    await replica.close();
+    await rm(cwd, { recursive: true });
+  }
+});

@@ -1,0 +1,38 @@
+import { expect, test } from '@jest/globals';
+import { ServeJson, toServeJson } from '../../../src/features/serve/json.ts';
+import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+
+test('a due slot that is already sealed is not run again', async () => {
+  await folder.sealSet('2026-11-01T00:00:00Z');
+  const result = await serveOnce(await folder.load([SET_NODE]));
+  expect(result).toEqual({
+    slots: [{ node: 'toy-1', slot: '2026-11-01T00:00:00Z', end: { state: 'done', run: { outcome: 'already' } } }],
+    errors: [],
+    shortcomings: [],
+  });
+  assertMatchesSchema(ServeJson, toServeJson(result));
+});
+
+test('a failed run is a result, and raises an alarm', async () => {
+  const events: ProgressEvent[] = [];
+  const chain = CHAIN_NODE_CONFIG.replace('"http://127.0.0.1:1"', '{ file: ./missing }');
+  const result = await serveOnce(await folder.load([chain], { events }));
+  expect(result).toMatchObject({ slots: [{ end: { state: 'failed' } }], errors: [{ name: 'SecretMissing' }] });
+  expect(events).toContainEqual({ type: 'warning', message: expect.stringContaining('RUN_FAILED raised') });
+  assertMatchesSchema(ServeJson, toServeJson(result, result.errors[0]));
+});
+
+test('the service reports its schedule, and rejects with the reason of the abort', async () => {
+  const events: ProgressEvent[] = [];
+  const reason = new Error('stop');
+  const ctx = await folder.load([SET_NODE], { events, signal: AbortSignal.abort(reason) });
+  await expect(serveUntilAborted(ctx)).rejects.toBe(reason);
+  expect(events.map(({ message }) => message)).toContain(
+    'toy-1: last due 2026-11-01T00:00:00Z, next 2026-11-01T04:00:00Z',
+  );
+});

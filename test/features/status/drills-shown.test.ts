@@ -1,0 +1,76 @@
+import { expect, test } from '@jest/globals';
+import { formatNodeStatus } from '../../../src/cli/render/sets/status.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
+import type { DrillRecord } from '../../../src/core/sets/drill.ts';
+import { standingOf } from '../../../src/features/backup/standing.ts';
+import { toNodeStatusJson } from '../../../src/features/status/network/json.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { newKeys } from '../../support/sets/toy-sets.ts';
+
+type Outcome = DrillRecord['outcome'];
+type Steps = DrillRecord['steps'];
+const step = (name: string, outcome: Outcome, text: string) => ({ name, outcome, text, milliseconds: 60_000 });
+
+/** What `status` says after drills of set 1, 2 and so on, a day apart, oldest first. */
+async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?: number; restored?: boolean }[]) {
+  const vault = new MemoryVault();
+  const { signer } = newKeys();
+  const day = (n: number) => Instant.parse(new Date(Date.UTC(2026, 10, 1 + n)).toISOString());
+  for (const [n, { outcome, steps = [], set = 1, restored = true }] of drills.entries()) {
+    await recordDrill(vault, signer, {
+      format: 'ledgerhold/drill/1',
+      network: NetworkName.parse('acme'),
+      node: NodeName.parse('toy-1'),
+      set: `toy-1/${set}`,
+      manifest: Sha256.parse('a'.repeat(64)),
+      startedAt: day(n),
+      endedAt: day(n),
+      outcome,
+      steps,
+      rtoMilliseconds: restored ? 600_000 : 0,
+    });
+  }
+  const now = new Date(day(drills.length));
+  const node = {
+    ...(await standingOf(vault, 'toy-1', now)),
+    everySeconds: 3600,
+    enabled: true,
+    overdue: false,
+    rpoSeconds: {},
+    inProgress: undefined,
+    leftDatabases: { answer: [] },
+  };
+  const rows = formatNodeStatus(node, now).filter((line) => line.includes('drill'));
+  return { rows: rows.map((row) => row.trim().replaceAll(/ +/g, ' ')), json: toNodeStatusJson(node) };
+}
+
+const quota = [step('restore the snapshots', 'unknown', 'InstanceQuotaExceeded')];
+const wrong = [step('open identities', 'failed', 'it is cut')];
+
+test('a drill that proved nothing does not hide the one before, of which it says why it failed', async () => {
+  const { rows, json } = await shown({ outcome: 'failed', steps: wrong }, { outcome: 'unknown', steps: quota });
+  expect(rows).toEqual([
+    'drill failed, toy-1/1, 2 d ago: open identities: it is cut',
+    'later drill unknown, toy-1/1, 1 d ago: restore the snapshots: InstanceQuotaExceeded',
+  ]);
+  expect(json).toMatchObject({ drill: { outcome: 'failed' }, laterDrill: { outcome: 'unknown' } });
+});
+
+test('a drill that proved something replaces those before', async () => {
+  const drills = [{ outcome: 'failed', steps: wrong } as const, { outcome: 'unknown' } as const];
+  const { rows } = await shown(...drills, { outcome: 'passed', set: 2 });
+  expect(rows).toEqual(['drill passed, toy-1/2, 1 d ago, recovery took 10 min']);
+});
+
+test('of drills that proved nothing, the newest is shown', async () => {
+  const { rows } = await shown({ outcome: 'unknown' }, { outcome: 'unknown', steps: quota, set: 2 });
+  expect(rows).toEqual(['drill unknown, toy-1/2, 1 d ago: restore the snapshots: InstanceQuotaExceeded']);
+});
+
+test('says what a drill has not opened, and if it has restored nothing', async () => {
+  const steps = [step('open app', 'passed', '2 GB'), step('open identities', 'unknown', 'not opened: no right')];
+  const { rows, json } = await shown({ outcome: 'passed', steps, restored: false });
+  expect(rows).toEqual(['drill passed, toy-1/1, 1 d ago, nothing was restored, not opened: identities']);
+  expect(json).toMatchObject({ drill: { notOpened: ['identities'] } });
+});

@@ -1,0 +1,21 @@
+import { expect, test } from '@jest/globals';
+import { readChainHistory } from '../../../src/features/status/history/history.ts';
+import { HistoryJson, toHistoryJson } from '../../../src/features/status/history/json.ts';
+import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../src/features/status/history/kaleido-json.ts';
+import { historyIn } from '../../support/chain/toy-history.ts';
+import { createTestVaultContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { SEALED_AT, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+
+test('the only chain is listed from genesis on, and a wrong name is refused', async () => {
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
+  await (await historyIn(place, 5)).run('one');
+  const ctx = createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault' });
+  const history = await readChainHistory(ctx);
+  expect(history).toMatchObject({ status: 'HISTORY', node: 'consortium', canonical: [{ start: { number: 0 } }] });
+  assertMatchesSchema(HistoryJson, toHistoryJson(history));
+  assertMatchesSchema(KaleidoHistoryJson, toKaleidoHistoryJson(history));
+  await expect(readChainHistory(ctx, { node: 'other' })).rejects.toThrow('has no chain other');
+});

@@ -1,0 +1,34 @@
+import { expect, test } from '@jest/globals';
+import { BackupPlanJson, toBackupPlanJson } from '../../../src/features/status/plan/json.ts';
+import { planBackups } from '../../../src/features/status/plan/plan.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
+
+const folder = useStatusFolder();
+
+test('the plan has the next block of a chain, and what retention would do with each set', async () => {
+  await folder.sealSet('one');
+  const plan = await planBackups(
+    await folder.load([SET_NODE, CHAIN_NODE_CONFIG], { more: 'retention: { keepLast: 1 }' }),
+  );
+  expect(plan).toMatchObject({
+    cost: undefined,
+    chains: [{ next: 0 }],
+    nodes: [{ everySeconds: 14_400, retention: [{ set: 'toy-1/1', keep: true, snapshots: [] }] }],
+  });
+  assertMatchesSchema(BackupPlanJson, toBackupPlanJson(plan));
+});
+
+test('a network on AWS has a snapshot budget, and a cost that includes its members', async () => {
+  const node = '{ name: p-1, protocol: canton, components: { participant: { rds: a } } }';
+  const more = `aws: { account: '111111111111', region: eu-central-1 }
+members: [{ id: bank-a, account: '222222222222' }]`;
+  const plan = await planBackups(await folder.load([node, CHAIN_NODE_CONFIG], { more }));
+  expect(plan).toMatchObject({
+    nodes: [{ logs: { rds: ['participant'], pgBackRest: [] } }],
+    snapshotBudgets: [{ kind: 'instance' }],
+    cost: { members: [{ member: 'bank-a' }] },
+  });
+  expect(plan.cost?.total).toBeGreaterThan(0);
+  assertMatchesSchema(BackupPlanJson, toBackupPlanJson(plan));
+});

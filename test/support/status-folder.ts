@@ -1,0 +1,49 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach } from '@jest/globals';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { loadTestContext, type TestContextOptions } from './context.ts';
+import { backupToy, newKeys } from './sets/toy-sets.ts';
+
+/** When the toy sets are sealed. */
+export const SEALED_AT = new Date('2026-11-01T00:00:00Z');
+
+/** A node with the name of the toy sets. Nothing listens at its database's address. */
+export const SET_NODE =
+  '{ name: toy-1, protocol: canton, every: 4h, components: { participant: { postgres: { url: "postgres://u@127.0.0.1:1/p" } } } }';
+
+export const CHAIN_NODE_CONFIG =
+  '{ name: consortium, protocol: ethereum, client: geth, enabled: true, monitor: { rpc: "http://127.0.0.1:1" }, validators: [{ name: bank-a, rpc: "http://127.0.0.1:2" }] }';
+
+/** Gives each test of the file a new folder with a signing key, for a config and a folder vault. */
+export function useStatusFolder() {
+  const keys = newKeys();
+  let cwd = '';
+  beforeEach(async () => {
+    cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-status-'));
+    await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
+  });
+  afterEach(() => rm(cwd, { recursive: true, force: true }));
+  const openVault = () => createFolderVault(join(cwd, 'vault'));
+  return {
+    keys,
+    openVault,
+    resolve: (path = '.') => join(cwd, path),
+    sealSet: (slot: string) => backupToy({ vault: openVault(), keys, now: () => SEALED_AT }, slot),
+    /** Writes the config, and loads a context whose clock is `hours` after `SEALED_AT`. */
+    async load(nodes: readonly string[], { hours = 1, more = '', ...options }: LoadOptions = {}) {
+      const head =
+        'network: toy-net\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }';
+      await writeFile(join(cwd, 'ledgerhold.yaml'), `${head}\nnodes: [${nodes.join(', ')}]\n${more}\n`);
+      const clock = { now: () => new Date(SEALED_AT.getTime() + hours * 3_600_000) };
+      return loadTestContext({ cwd, clock, ...options });
+    },
+  };
+}
+
+interface LoadOptions extends Pick<TestContextOptions, 'events' | 'signal'> {
+  readonly hours?: number;
+  /** Further lines of the config. */
+  readonly more?: string;
+}
