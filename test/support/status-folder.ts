@@ -11,7 +11,7 @@ export const SEALED_AT = new Date('2026-11-01T00:00:00Z');
 
 /** A node with the name of the toy sets. Nothing listens at its database's address. */
 export const SET_NODE =
-  '{ name: toy-1, protocol: canton, every: 4h, components: { participant: { postgres: { url: "postgres://u@127.0.0.1:1/p" } } } }';
+  '{ name: toy-1, protocol: canton, every: 4 hours, components: { participant: { postgres: { url: "postgres://u@127.0.0.1:1/p" } } } }';
 
 export const CHAIN_NODE_CONFIG =
   '{ name: consortium, protocol: ethereum, client: geth, enabled: true, monitor: { rpc: "http://127.0.0.1:1" }, validators: [{ name: bank-a, rpc: "http://127.0.0.1:2" }] }';

@@ -1,5 +1,5 @@
-import { comparisonText } from '../../cli/render/sets/backup.ts';
 import {
+  type Comparison,
   type ComponentReading,
   describePrunedReaders,
   evaluateInvariants,
@@ -64,10 +64,15 @@ export function comparePositions(
   }
   // Unreadable positions have findings of their own.
   const pruned = describePrunedReaders(verdict.comparisons, readings);
-  if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${comparisonText(each)}`));
+  if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${describeComparison(each)}`));
   const remedy =
     'Reset or onboard the reader again, or take it out of the config. Until then new sets are not verified.';
   return pruned.map((text) => fail(`${name}: ${text}`, remedy));
+}
+
+function describeComparison({ law, scope, lower, upper }: Comparison): string {
+  const on = scope === undefined ? '' : ` on ${scope}`;
+  return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
 }
 
 async function checkDatabase(

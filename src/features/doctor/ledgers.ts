@@ -28,6 +28,7 @@ function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check
   return { id, title, run: checkNodes };
 }
 
+/** Reads the newest manifest of a node that is not damaged. */
 export async function newestReadable(vault: Vault, node: string): Promise<Manifest | undefined> {
   for await (const { value } of readManifestsNewestFirst(vault, node)) return value;
   return undefined;

@@ -83,7 +83,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
   const { registry, ctx, signal, inFlight } = round;
   const claimed = new Set<string>();
   const followUps: Promise<void>[] = [];
-  const takes = (each: Member): boolean => {
+  const claim = (each: Member): boolean => {
     const { member } = each;
     if (!isSelected(member) || !isDeliveryDue(each, registry.clock.now())) return false;
     const isFree = !inFlight.has(member);
@@ -112,7 +112,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
   };
   try {
     await runAndLogFailure(round, 'the delivery to members failed', async () => {
-      const { damages } = await deliverNow({ ...ctx, signal }, registry, { takes, onArrived });
+      const { damages } = await deliverNow({ ...ctx, signal }, registry, { takes: claim, onArrived });
       for (const { message } of damages) logProgress(ctx, `the delivery to members failed: ${message}`);
     });
   } finally {

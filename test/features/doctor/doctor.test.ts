@@ -6,7 +6,7 @@ import { assertMatchesSchema } from '../../support/json-result.ts';
 import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
-const DISABLED_NODE = SET_NODE.replace('every: 4h', 'enabled: false');
+const DISABLED_NODE = SET_NODE.replace('every: 4 hours', 'enabled: false');
 
 test('warnings leave the report healthy, and each check is announced', async () => {
   const events: ProgressEvent[] = [];

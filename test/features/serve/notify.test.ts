@@ -70,7 +70,7 @@ describe('a notifying command', () => {
 
   test('that fails, is missing, or does not read is told apart from one that has told', async () => {
     const failing = await program('fails', `console.error('no mail server'); process.exitCode = 3;`);
-    await expect(failing.send(notice, signal)).rejects.toThrow('it ended with 3');
+    await expect(failing.send(notice, signal)).rejects.toThrow('it exited with 3');
     const missing = createCommandChannel({ argv: [join(dir, 'none')], cwd: dir, env: {} });
     await expect(missing.send(notice, signal)).rejects.toThrow(NotificationFailed);
     await (await program('deaf', 'process.exitCode = 0;')).send({ ...notice, what: 'x'.repeat(200_000) }, signal);
@@ -209,7 +209,9 @@ describe('the board of alarms', () => {
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
     await alarms.clear('RUN_FAILED', 'a', 'sealed', signal);
     expect(told).toEqual([]);
-    expect(warnings[1]).toBe('test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down');
+    expect(warnings[1]).toBe(
+      'test did not accept a notification, which is sent again later: a: RUN_FAILED raised: down',
+    );
     // One that hangs is not waited for again and again.
     expect(state.calls).toBe(1);
     state.down = false;
@@ -274,7 +276,9 @@ describe('the board of alarms', () => {
     await time.pass('2026-11-21T06:05:00Z');
     await alarms.flush(signal);
     expect(told).toEqual(['a RUN_FAILED raised down']);
-    expect(warnings.at(-1)).toBe('test refused a notification, which is not sent again: poison: RUN_FAILED raised: down');
+    expect(warnings.at(-1)).toBe(
+      'test refused a notification, which is not sent again: poison: RUN_FAILED raised: down',
+    );
   });
 
   test('tells a lasting fault once, however often it is started, and then its end', async () => {

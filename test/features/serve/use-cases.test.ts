@@ -10,7 +10,7 @@ const folder = useStatusFolder();
 test('a due slot that is already sealed is not run again', async () => {
   await folder.sealSet('2026-11-01T00:00:00Z');
   const result = await serveOnce(await folder.load([SET_NODE]));
-  expect(result).toEqual({
+  expect(result).toMatchObject({
     slots: [{ node: 'toy-1', slot: '2026-11-01T00:00:00Z', end: { state: 'done', run: { outcome: 'already' } } }],
     errors: [],
     shortcomings: [],

@@ -14,7 +14,11 @@ test('the only chain is listed from genesis on, and a wrong name is refused', as
   await (await historyIn(place, 5)).run('one');
   const ctx = createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault' });
   const history = await readChainHistory(ctx);
-  expect(history).toMatchObject({ status: 'HISTORY', node: 'consortium', canonical: [{ start: { number: 0 } }] });
+  expect(history).toMatchObject({
+    status: 'HISTORY',
+    node: 'consortium',
+    canonical: [{ start: { number: 0 } }, { end: { number: 4 } }],
+  });
   assertMatchesSchema(HistoryJson, toHistoryJson(history));
   assertMatchesSchema(KaleidoHistoryJson, toKaleidoHistoryJson(history));
   await expect(readChainHistory(ctx, { node: 'other' })).rejects.toThrow('has no chain other');

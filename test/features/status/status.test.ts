@@ -35,6 +35,6 @@ test('a chain has its files and the age of its recovery point', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
   await (await historyIn(place, 5)).run('one');
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
-  expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 1, unfinished: false, rpoSeconds: 3600 }] });
+  expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 2, unfinished: false, rpoSeconds: 3600 }] });
   assertMatchesSchema(StatusJson, toStatusJson(result));
 });
