@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { nextName } from '../../src/cli/commands/keys.ts';
 import { chooseFrom } from '../../src/features/restore/plan/choose-set.ts';
 import { loadConfig } from '../../src/features/shared/config.ts';
 import { openVaultSigner, readConfigPublicKeys } from '../../src/features/shared/signing-keys.ts';
@@ -100,15 +99,6 @@ describe('keys rotate', () => {
     await rm(join(cwd, 'signing-key.pem'));
     const { exit, json } = await cli('keys', 'rotate');
     expect([exit, json()['error']]).toMatchObject([2, { remedy: expect.stringContaining('signing.earlier') }]);
-  });
-
-  test.each([
-    ['signing-key.pem', 'signing-key-2.pem'],
-    ['/etc/keys-1/signing-key-9.pem', '/etc/keys-1/signing-key-10.pem'],
-    ['./key', './key-2'],
-    ['./a.b/key', './a.b/key-2'],
-  ])('calls the key after %s %s', (name, next) => {
-    expect(nextName(name)).toBe(next);
   });
 });
 

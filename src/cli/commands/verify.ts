@@ -8,37 +8,31 @@ interface DumpsFlag {
   readonly dumps?: readonly string[];
 }
 
-/** Loads only what is asked for: a dump is read faster than all that proves sets is loaded. */
+/** Imports each handler only when it runs: reading a dump takes less time than loading the code that verifies sets. */
 export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('[set...]', 'node/number, a number, a slot, or latest; default: the newest of each node')
     .option('--all', 'every set; a vault without sets, as at a member, is always read completely')
     .option('--quick', 'only the structure, without reading the artifacts')
-    .option('--no-chain-files', 'everything but chain files, for a member that takes none')
-    .option('--no-checkpoint', 'read everything again, also what this config’s key has proved in the last 7 days')
+    .option('--no-chain-files', 'everything but chain files, for a member that receives none')
+    .option('--no-checkpoint', 'read everything again, also what this config’s key has verified in the last 7 days')
     .option('--deep', 'also open every artifact and read its positions again')
-    .option('--genesis <file...>', 'as --all, and prove who committed the blocks; with several chains: CHAIN=FILE')
+    .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
     .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest sets')
     .option(
       '--remember <file>',
-      'keep the state of this visit for the next one, which then finds removed parts; default: none',
+      'save the vault’s state here, so that the next run detects removed parts; default: none',
     )
-    .option('--compare <other...>', 'another member’s vault, or its file of --remember: finds a fork')
-    .option('--dumps <file...>', 'no set, but dumps of a Canton network by pg_dump: whether they fit together')
+    .option('--compare <other...>', 'another member’s vault, or its --remember file; detects a fork')
+    .option('--dumps <file...>', 'check whether pg_dump files of a Canton network can be restored together')
     .option(...VAULT_OPTION)
     .option(...PUBLIC_KEY_OPTION)
     .action(
-      act<VerifyFlags & DumpsFlag>(async (shell, flags, words) => {
-        const { dumps } = flags;
-        if (dumps !== undefined) {
-          return (await import('../../features/verify/verify-dumps.ts')).verifyDumps(shell, dumps, { ...flags }, words);
-        }
-        return (await withoutNewSpaceGrowth(() => import('../../features/verify/verify-sets.ts'))).verifyVerb(
-          shell,
-          flags,
-          words,
-        );
+      act<VerifyFlags & DumpsFlag>(async (cli, { dumps, ...flags }, sets) => {
+        if (dumps !== undefined) return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps, flags, sets);
+        const handler = await withoutNewSpaceGrowth(() => import('../../features/verify/verify-sets.ts'));
+        return handler.verifyVerb(cli, flags, sets);
       }),
     );
 }

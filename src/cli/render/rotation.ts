@@ -1,25 +1,24 @@
 import { formatSetId } from '../../core/names.ts';
-import type { Judged } from '../../features/keys/judge-set.ts';
+import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import { formatTable } from '../../features/shared/format.ts';
 
-export const rotationNouns = ({ set: { value, sha256 }, proven, missing }: Judged): Record<string, unknown> => ({
-  node: value.node,
-  set: formatSetId(value.node, value.seq),
-  sealedAt: value.sealedAt,
-  manifest: sha256,
-  proven,
-  missing: missing.map(({ what, remedy }) => ({ what, remedy })),
-});
+export const formatNoRotation = (node: string): string[] => [
+  `No set of ${node} was made for a rotation. DO NOT REVOKE a key.`,
+  'Generate the new key, then run `ledgerhold rotation begin --key NEW_KEY`.',
+];
 
 /** `key`: the new key, if it is known. */
-export function safeText({ set: { value, sha256 }, proven }: Judged, key?: string): string[] {
+export const formatRotationCheck = (check: RotationCheck, key?: string): string[] =>
+  check.blockers.length === 0 ? formatSafe(check, key) : formatUnsafe(check);
+
+function formatSafe({ set: { value, sha256 }, verifiedIn }: RotationCheck, key: string | undefined): string[] {
   const set = formatSetId(value.node, value.seq);
   return [
     `SAFE_TO_REVOKE: ${set} has ${key === undefined ? `every key of ${value.node}` : `the new key ${key}`}`,
     ...formatTable([
       ['  sealed', value.sealedAt],
       ['  manifest', sha256],
-      ...proven.map((url) => ['  proven in', url]),
+      ...verifiedIn.map((url) => ['  proven in', url]),
     ]),
     'What to do now:',
     '  1. In Canton’s console, deactivate the old key on the synchronizers:',
@@ -30,7 +29,7 @@ export function safeText({ set: { value, sha256 }, proven }: Judged, key?: strin
   ];
 }
 
-export const unsafeText = ({ set: { value }, missing }: Judged): string[] => [
+const formatUnsafe = ({ set: { value }, blockers }: RotationCheck): string[] => [
   `DO NOT REVOKE a key of ${value.node} yet. What is missing:`,
-  ...missing.flatMap(({ what, remedy }) => [`  - ${what}`, `    ${remedy}`]),
+  ...blockers.flatMap(({ what, remedy }) => [`  - ${what}`, `    ${remedy}`]),
 ];

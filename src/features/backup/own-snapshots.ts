@@ -1,4 +1,3 @@
-import type { CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
@@ -10,9 +9,9 @@ import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
 import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
 import { listFetchedComponents, protocols } from '../../protocols/registry.ts';
 import type { Volume } from '../../protocols/volumes.ts';
-import { openEbs } from './volumes/take.ts';
+import type { BaseContext } from '../shared/context.ts';
 
-/** The longest time between two kept sets, so that the ledger accepts the restored node. Undefined for unknown ledgers. */
+/** The longest gap between retained sets at which the ledger accepts a restored node. Undefined for unknown ledgers. */
 export function maxGapHours(protocol: string): number | undefined {
   const days = protocols.find(({ name }) => name === protocol)?.restore.maxAgeDays;
   return days === undefined ? undefined : days * 24;
@@ -22,7 +21,7 @@ export function maxGapHours(protocol: string): number | undefined {
 export const ownSnapshots = async (config: Config, name: string): Promise<readonly ManagedSnapshot[] | undefined> =>
   (await snapshotJanitorOf(config, name))?.list(name);
 
-/** Lists and deletes them. */
+/** Opens what lists and deletes a node's RDS snapshots. Undefined if the node has no database in RDS. */
 export async function snapshotJanitorOf(
   { network, nodes }: Config,
   name: string,
@@ -42,15 +41,15 @@ export const databaseVolumes = ({ components }: SetNode): ReadonlyMap<string, Vo
     ),
   );
 
-/** The volumes of a node of which runs take snapshots. */
+/** The volumes of a node that are backed up by snapshots. */
 export const volumesOf = (node: SetNode): Volume[] => [
   ...listFetchedComponents(node).flatMap(({ volume }) => volume ?? []),
   ...databaseVolumes(node).values(),
 ];
 
-/** Undefined if the node has no volume of which a run takes a snapshot. */
+/** Opens what lists and deletes a node's volume snapshots. Undefined if the node has no such volumes. */
 export async function ownVolumes(
-  { env, signal }: Pick<CliContext, 'env' | 'signal'>,
+  { childEnv, signal }: Pick<BaseContext, 'childEnv' | 'signal'>,
   config: Config,
   name: string,
 ): Promise<VolumeJanitor | undefined> {
@@ -63,22 +62,22 @@ export async function ownVolumes(
   }
   const regions = new Set(volumes.flatMap((each) => ('ebs' in each ? [each.region] : [])));
   if (clusters.size === 0 && regions.size === 0) return undefined;
-  const environment = omitSecretVariables(env, config);
-  const inClusters = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
+  const environment = omitSecretVariables(childEnv, config);
+  const clusterJanitor = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
     createKubectl(cluster, environment, signal),
   );
-  const ebs = regions.size === 0 ? undefined : await openEbs();
-  const janitorIn = (region: string) => ebs?.janitor(config.network, region) ?? inClusters;
+  const ebs = regions.size === 0 ? undefined : await (await import('../../aws/volumes/open.ts')).openEbs();
+  const getRegionJanitor = (region: string) => ebs?.janitor(config.network, region) ?? clusterJanitor;
   return {
-    list: async (of) => {
-      const found = [...(await inClusters.list(of))];
-      for (const region of regions) found.push(...(await janitorIn(region).list(of)));
+    list: async (owner) => {
+      const found = [...(await clusterJanitor.list(owner))];
+      for (const region of regions) found.push(...(await getRegionJanitor(region).list(owner)));
       const places = new Set(volumes.map((each) => ('ebs' in each ? each.region : each.namespace)));
       return { snapshots: found, places };
     },
     remove: (snapshot) => {
       const region = parseEbsSnapshotId(snapshot.id)?.region;
-      return (region === undefined ? inClusters : janitorIn(region)).remove(snapshot);
+      return (region === undefined ? clusterJanitor : getRegionJanitor(region)).remove(snapshot);
     },
   };
 }

@@ -1,42 +1,33 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { rotationNouns, safeText, unsafeText } from '../../cli/render/rotation.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { getNode, loadConfig } from '../shared/config.ts';
+import { getNode } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVault } from '../shared/vaults.ts';
-import { judgeSet, verdictOf } from './judge-set.ts';
-import { keysNow } from './keys-now.ts';
+import { checkRotation, type RotationCheck } from './check-rotation.ts';
+import { readCurrentKeys } from './current-keys.ts';
 
-export interface StatusFlags {
+export interface RotationStatusRequest {
+  /** Default: the config's only node. */
   readonly node?: string;
 }
 
-/** Whether the newest set of a rotation still has every key of its node, and is whole in every vault. */
-export async function rotationStatus(shell: CliContext, flags: StatusFlags): Promise<CommandResult> {
-  const loaded = await loadConfig(shell);
-  const node = getNode(loaded.config, flags.node);
-  if (!isSetNode(node)) throw new UsageError(`${node.name} has no keys to rotate`, 'Name a node of Canton or Splice.');
-  const set = await newestOfRotation(await openVault(loaded.config.vault, loaded.path), node.name);
-  if (set === undefined) {
-    return {
-      exit: 1,
-      code: 'NO_ROTATION',
-      data: { node: node.name },
-      text: [
-        `No set of ${node.name} was made for a rotation. DO NOT REVOKE a key.`,
-        'Generate the new key, then run `ledgerhold rotation begin --key NEW_KEY`.',
-      ],
-    };
-  }
-  const judged = await judgeSet(shell, loaded, node, set, await keysNow(shell, loaded, node));
-  const text = judged.missing.length === 0 ? safeText(judged) : unsafeText(judged);
-  return { ...verdictOf(judged), data: rotationNouns(judged), text };
+export interface RotationStatus {
+  readonly node: string;
+  /** Undefined if no set was made for a rotation. */
+  readonly check: RotationCheck | undefined;
 }
 
-async function newestOfRotation(vault: Vault, node: string): Promise<StoredManifest | undefined> {
+/** Checks whether the newest set of a rotation still has every key of its node, and is complete in every vault. */
+export async function readRotationStatus(ctx: Context, request: RotationStatusRequest): Promise<RotationStatus> {
+  const node = getNode(ctx.config, request.node);
+  if (!isSetNode(node)) throw new UsageError(`${node.name} has no keys to rotate`, 'Name a node of Canton or Splice.');
+  const set = await findNewestRotationSet(await ctx.openVault(), node.name);
+  return { node: node.name, check: set && (await checkRotation(ctx, node, set, await readCurrentKeys(ctx, node))) };
+}
+
+async function findNewestRotationSet(vault: Vault, node: string): Promise<StoredManifest | undefined> {
   for await (const manifest of readManifestsNewestFirst(vault, node))
     if (manifest.value.reason === 'pre-revoke') return manifest;
   return undefined;

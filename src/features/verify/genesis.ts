@@ -1,4 +1,3 @@
-import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { readTextFile } from '../../io/text-file.ts';
@@ -8,7 +7,7 @@ import { type Consensus, parseConsensus } from '../../protocols/ethereum/seals/c
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { resolveUserPath } from '../shared/paths.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 export interface Genesis {
@@ -18,34 +17,34 @@ export interface Genesis {
 
 /** Reads the genesis file of a network. `name` is for messages. Rejects with `UsageError`. */
 export async function readGenesis(file: string, name: string): Promise<Genesis> {
-  const refuse = (what: string) =>
+  const createError = (what: string) =>
     new UsageError(`the genesis ${name} ${what}`, 'Give the genesis file of the network.');
   const text = await readTextFile(file).catch((error: NodeJS.ErrnoException) => {
-    throw refuse(error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`);
+    throw createError(error.code === 'ENOENT' ? 'is missing' : `cannot be read: ${error.code ?? error.message}`);
   });
-  const genesis = jsonOf(text);
-  if (typeof genesis !== 'object' || genesis === null) throw refuse('is not JSON');
+  const genesis = tryParseJson(text);
+  if (typeof genesis !== 'object' || genesis === null) throw createError('is not JSON');
   const consensus = parseConsensus(genesis);
-  if (consensus === undefined) throw refuse('is not a genesis: its `config` is missing or has an unknown form');
+  if (consensus === undefined) throw createError('is not a genesis: its `config` is missing or has an unknown form');
   return { genesis, consensus };
 }
 
 /**
- * The consensus that `restore.genesis` of a node describes; undefined if there is none. `blocks` begins with block 0. Rejects
- * with `OtherGenesis` if that belongs to another genesis, and with `UsageError` if the file cannot be used.
+ * Reads the consensus from a node's `restore.genesis`; undefined if the node has none. `blocks` begins with block 0.
+ * Rejects with `OtherGenesis` if that block belongs to another genesis, and with `UsageError` if the file is unusable.
  */
-export async function consensusKnown(
+export async function readNodeConsensus(
   { path }: LoadedConfig,
   { restore }: EthereumNode,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus | undefined> {
   const file = restore?.genesis;
   if (file === undefined) return undefined;
-  return await consensusFor(await readGenesis(path(file), file), blocks);
+  return await verifyGenesis(await readGenesis(path(file), file), blocks);
 }
 
-/** `blocks` begins with block 0. Rejects with `OtherGenesis` if that belongs to another genesis. */
-export async function consensusFor(
+/** Returns the consensus of a genesis. Rejects with `OtherGenesis` if block 0, the first of `blocks`, does not match. */
+export async function verifyGenesis(
   { genesis, consensus }: Genesis,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus> {
@@ -54,42 +53,42 @@ export async function consensusFor(
   return consensus;
 }
 
-/** The files of `--genesis`, by chain: `CHAIN=FILE`, or `FILE` for the only one of `chains`. Rejects with `UsageError`. */
-export async function genesisFiles(
-  cwd: string,
-  words: readonly string[],
+/** Reads genesis files by chain. Each entry is `CHAIN=FILE`, or `FILE` for the only chain. Rejects with `UsageError`. */
+export async function readGenesisFiles(
+  ctx: BaseContext,
+  entries: readonly string[],
   chains: readonly string[],
 ): Promise<ReadonlyMap<string, Genesis>> {
   if (chains.length === 0)
     throw new UsageError('--genesis is for a chain, and this vault has none', 'Check the vault’s address.');
-  const given = new Map<string, Genesis>();
-  for (const word of words) {
-    const named = chains.find((each) => word.startsWith(`${each}=`));
+  const geneses = new Map<string, Genesis>();
+  for (const entry of entries) {
+    const named = chains.find((each) => entry.startsWith(`${each}=`));
     const chain = named ?? (chains.length === 1 ? chains[0] : undefined);
-    if (chain === undefined || given.has(chain)) {
+    if (chain === undefined || geneses.has(chain)) {
       const remedy = `Give one file for a chain, as CHAIN=FILE. This vault has ${chains.join(', ')}.`;
-      throw new UsageError(`it is not clear which chain ${word} is the genesis of`, remedy);
+      throw new UsageError(`it is not clear which chain ${entry} is the genesis of`, remedy);
     }
-    const file = named === undefined ? word : word.slice(named.length + 1);
-    given.set(chain, await readGenesis(resolveUserPath(cwd, file), file));
+    const file = named === undefined ? entry : entry.slice(named.length + 1);
+    geneses.set(chain, await readGenesis(ctx.resolvePath(file), file));
   }
-  return given;
+  return geneses;
 }
 
 /**
- * If the config names the network's genesis, new blocks must be committed by its validators. A backup goes on with a file that does
- * not fit: `doctor` and `verify --deep` fail then.
+ * Adds a check that new blocks are committed by the validators, if the config names the network's genesis. If that
+ * file is unusable, the backup continues with a warning; `doctor` and `verify --deep` fail.
  */
 export async function withSealCheck(
   source: ChainSource,
-  loaded: LoadedConfig,
+  config: LoadedConfig,
   node: EthereumNode,
-  { signal, warn }: Pick<CliContext, 'signal' | 'warn'>,
+  { signal, report }: Pick<BaseContext, 'signal' | 'report'>,
 ): Promise<ChainSource> {
-  const consensus = await consensusKnown(loaded, node, source.monitor.streamBlocks(0, 0, signal)).catch(
+  const consensus = await readNodeConsensus(config, node, source.monitor.streamBlocks(0, 0, signal)).catch(
     (error: unknown) => {
       if (!(error instanceof LedgerholdError)) throw error;
-      warn(`${node.name}: the validators’ seals are not checked: ${error.message}`);
+      report({ type: 'warning', message: `${node.name}: the validators’ seals are not checked: ${error.message}` });
       return undefined;
     },
   );
@@ -98,7 +97,7 @@ export async function withSealCheck(
   return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };
 }
 
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

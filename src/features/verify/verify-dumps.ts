@@ -1,6 +1,3 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { toFailureJson } from '../../cli/render/failure.ts';
-import { dumpsNouns, dumpsText } from '../../cli/render/sets/dumps.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { readDumpFile } from '../../io/postgres/dumps/dump-file.ts';
@@ -9,52 +6,41 @@ import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
 import { mapConcurrent } from '../../vault/concurrency.ts';
-import { resolveUserPath } from '../shared/paths.ts';
-import { UsageError } from '../shared/usage-error.ts';
-import { type DumpedNode, type DumpFinding, judgeDumps, unknown } from './check-dumps.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { toErrorCode } from '../shared/error-code.ts';
+import { checkDumps, createUnknown, type DumpedNode, type DumpFinding, type DumpsVerdict } from './check-dumps.ts';
 
-const EXITS = {
-  proven: { exit: 0, code: 'ORDERED' },
-  violated: { exit: 1, code: 'VIOLATED' },
-  unknown: { exit: 3, code: 'UNKNOWN' },
-} as const;
-
-/** Each is decompressed in a thread of its own. */
-const FILES_AT_ONCE = 4;
-
-/** `verify --dumps`: whether dumps that other tools have made can be restored together. `given`: all options. */
-export async function verifyDumps(
-  shell: CliContext,
-  files: readonly string[],
-  given: Readonly<Record<string, unknown>>,
-  sets: readonly string[],
-): Promise<CommandResult> {
-  // Commander sets `chainFiles` if `--no-chain-files` is absent.
-  const isOther = ([name, value]: [string, unknown]) => name !== 'dumps' && !(name === 'chainFiles' && value === true);
-  if (sets.length > 0 || Object.entries(given).some(isOther)) {
-    throw new UsageError('--dumps cannot be used with sets or other options of verify', 'Give only the files.');
-  }
-  const read = await mapConcurrent(files, (file) => readNodes(shell, file), FILES_AT_ONCE);
-  const nodes = read.flatMap((each) => each.nodes);
-  const verdict = judgeDumps(
-    nodes,
-    canton.laws,
-    read.flatMap(({ found }) => found),
-  );
-  return { ...EXITS[verdict.status], data: dumpsNouns(nodes, verdict), text: dumpsText(nodes, verdict) };
+export interface DumpsRequest {
+  /** Files that `pg_dump` or `pg_dumpall` wrote. */
+  readonly files: readonly string[];
 }
 
-interface ReadNodes {
+export interface DumpsResult extends DumpsVerdict {
   readonly nodes: readonly DumpedNode[];
-  readonly found: readonly DumpFinding[];
 }
 
-async function readNodes({ cwd, env, signal, note }: CliContext, file: string): Promise<ReadNodes> {
-  note(`reading ${file}`);
+/** Each file is decompressed in a thread of its own. */
+const FILE_CONCURRENCY = 4;
+
+/** Checks whether dumps of a Canton network that other tools have made can be restored together. */
+export async function verifyDumps(ctx: BaseContext, { files }: DumpsRequest): Promise<DumpsResult> {
+  const contents = await mapConcurrent(files, (file) => readNodes(ctx, file), FILE_CONCURRENCY);
+  const nodes = contents.flatMap((each) => each.nodes);
+  const findings = contents.flatMap((each) => each.findings);
+  return { nodes, ...checkDumps(nodes, canton.laws, findings) };
+}
+
+interface DumpContents {
+  readonly nodes: readonly DumpedNode[];
+  readonly findings: readonly DumpFinding[];
+}
+
+async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> {
+  ctx.report({ type: 'progress', message: `reading ${file}` });
   const queries = canton.positions.queries;
   let databases: readonly DumpReading[];
   try {
-    databases = await readDumpFile(resolveUserPath(cwd, file), { queries, environment: env, signal });
+    databases = await readDumpFile(ctx.resolvePath(file), { queries, environment: ctx.childEnv, signal: ctx.signal });
   } catch (error) {
     // Another dump may still show a violation.
     if (!(error instanceof LedgerholdError) || (error.kind !== 'violation' && error.kind !== 'unknown')) throw error;
@@ -62,28 +48,28 @@ async function readNodes({ cwd, env, signal, note }: CliContext, file: string): 
     const remedy = level === 'violation' ? 'Use dumps of another night, and find out what cut this one.' : error.remedy;
     return {
       nodes: [],
-      found: [{ level, code: toFailureJson(error).code, about: file, text: `${file}: ${text}`, remedy }],
+      findings: [{ level, code: toErrorCode(error.name), about: file, text: `${file}: ${text}`, remedy }],
     };
   }
-  const ofNodes = databases.filter(({ facts }) => Object.values(facts).some((answers) => answers.length > 0));
-  if (ofNodes.length === 0) {
+  const nodeDatabases = databases.filter(({ facts }) => Object.values(facts).some((results) => results.length > 0));
+  if (nodeDatabases.length === 0) {
     const text = `${file} has no table of a Canton node or of a Splice app`;
     return {
       nodes: [],
-      found: [unknown('OTHER_DATABASE', file, text, 'Give the dump of the database that the node uses.')],
+      findings: [createUnknown('OTHER_DATABASE', file, text, 'Give the dump of the database that the node uses.')],
     };
   }
-  const read = ofNodes.map((database) => {
+  const read = nodeDatabases.map((database) => {
     const about = databases.length === 1 ? file : `${file}:${database.summary.database ?? '?'}`;
-    return { about, reading: readingOf(database) };
+    return { about, reading: detectReading(database) };
   });
   return {
     nodes: read.flatMap(({ about, reading }) => (reading.status === 'known' ? [{ about, reading }] : [])),
-    found: read.flatMap(({ about, reading }) =>
+    findings: read.flatMap(({ about, reading }) =>
       reading.status === 'known'
         ? []
         : [
-            unknown(
+            createUnknown(
               'POSITIONS_MISSING',
               about,
               `${about} does not show how far its node had got: ${reading.reason}`,
@@ -94,18 +80,18 @@ async function readNodes({ cwd, env, signal, note }: CliContext, file: string): 
   };
 }
 
-/** Splice's rules also read participants of older versions, but only their ledger's position. */
+/** Splice's queries also work for participants of older versions, but give only the ledger position. */
 const PROTOCOLS = [canton, splice];
 
-/** Finds the role whose rows the database has. */
-function readingOf({ facts }: DumpReading): Reading {
-  const readAs = ({ roles, positions }: Protocol) =>
+/** Reads the database's positions with the first role that matches its tables. */
+function detectReading({ facts }: DumpReading): Reading {
+  const readRoles = ({ roles, positions }: Protocol) =>
     Object.keys(roles)
       .filter((role) => roles[role]?.kind === 'database')
       .map((role) => positions.read(role, facts));
-  const answers = PROTOCOLS.flatMap(readAs);
-  const known = answers.find((answer) => answer.status === 'known' && answer.counters.length > 0);
+  const results = PROTOCOLS.flatMap(readRoles);
+  const known = results.find((result) => result.status === 'known' && result.counters.length > 0);
   if (known?.status === 'known') return known;
-  const reasons = answers.flatMap((answer) => (answer.status === 'unknown' ? [answer.reason] : []));
+  const reasons = results.flatMap((result) => (result.status === 'unknown' ? [result.reason] : []));
   return { status: 'unknown', reason: [...new Set(reasons)].join('; ') };
 }

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { rehearseStart } from '../../../src/features/restore/apply/drill-start.ts';
-import { type DrillStep, stepper } from '../../../src/features/restore/apply/drill-steps.ts';
+import { startAndWatchNode } from '../../../src/features/restore/drill/start-node.ts';
+import { createStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
 import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 
 const login = {
@@ -29,7 +29,7 @@ async function rehearse(
     environment: { ...process.env, PROGRAM: program },
     ...(healthy !== undefined && { healthy }),
   };
-  await rehearseStart(order, new Map([['validator-app', login]]), stepper(steps, options), options);
+  await startAndWatchNode(order, new Map([['validator-app', login]]), createStepRunner(steps, options), options);
   return steps;
 }
 

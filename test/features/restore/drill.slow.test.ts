@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '../../../src/core/vault.ts';
-import { type DrillOptions, drill } from '../../../src/features/restore/apply/drill.ts';
+import { type DrillOptions, drillSet } from '../../../src/features/restore/drill/drill-set.ts';
+import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
+import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { type IsolatedServer, startIsolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
 import { NoPostgresTools } from '../../../src/io/postgres/tool-folder.ts';
@@ -11,6 +13,8 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { createTestVaultContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
 
@@ -49,7 +53,7 @@ describeWithPostgres('a drill', () => {
   };
 
   test('restores a set in isolation, finds it as it was captured, and measures how long it took', async () => {
-    const result = await drill('validator-1', 1, options());
+    const result = await drillSet('validator-1', 1, options());
     expect(result.steps.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual([
       'prove the set: passed',
       'start a server of its own: passed',
@@ -63,9 +67,22 @@ describeWithPostgres('a drill', () => {
     expect(running).toBe(0);
   });
 
+  test('needs only a vault and its keys, and then leaves no record', async () => {
+    await writeFile(join(world.folder, 'drill-identity.txt'), world.identity);
+    const access = { vault: world.vault.url, publicKey: [world.keys.publicKey] };
+    const ctx = createTestVaultContext({ cwd: world.folder }, access);
+    const report = await runDrill(ctx, { identity: 'drill-identity.txt' });
+    expect(report).toMatchObject({
+      result: { set: 'validator-1/1', outcome: 'passed' },
+      record: null,
+      unrecorded: { reason: 'only the config’s key can sign it' },
+    });
+    assertMatchesSchema(DrillJson, toDrillJson(report));
+  });
+
   test('leaves signed records that verify proves, however many record at once', async () => {
     const { vault } = await copied('recorded');
-    const result = await drill('validator-1', 1, { ...options(), vault });
+    const result = await drillSet('validator-1', 1, { ...options(), vault });
     const keys = await Promise.all([1, 2, 3].map(() => recordDrill(vault, world.keys.signer, result)));
     expect(keys.sort()).toEqual([1, 2, 3].map((n) => `drills/validator-1/0000000${n}.json`));
     const report = await verifyVault({
@@ -83,7 +100,7 @@ describeWithPostgres('a drill', () => {
     const bytes = await readFile(file);
     bytes.writeUInt8(bytes.readUInt8(bytes.length - 40) ^ 1, bytes.length - 40);
     await writeFile(file, bytes);
-    const { outcome, steps } = await drill('validator-1', 1, { ...options(), vault });
+    const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), vault });
     expect([outcome, steps.at(-1)?.name, steps.at(-1)?.text]).toEqual([
       'failed',
       'restore participant',
@@ -94,7 +111,7 @@ describeWithPostgres('a drill', () => {
 
   test('cannot tell when the identity does not open what is stored', async () => {
     const decrypt = createAgeDecryption((await generateAgeIdentity()).identity);
-    const { outcome, steps } = await drill('validator-1', 1, { ...options(), decrypt });
+    const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), decrypt });
     expect([outcome, steps.at(-1)?.text]).toEqual(['unknown', expect.stringMatching(/^WrongIdentity/)]);
   });
 
@@ -106,14 +123,14 @@ describeWithPostgres('a drill', () => {
       'NoPostgresTools',
     ],
   ])('cannot tell when %s', async (_, change, name) => {
-    const { outcome, steps } = await drill('validator-1', 1, { ...options(), ...change() });
+    const { outcome, steps } = await drillSet('validator-1', 1, { ...options(), ...change() });
     expect([outcome, steps.at(-1)?.text.split(':')[0]]).toEqual(['unknown', name]);
   });
 
   test('given up half way leaves no server', async () => {
     const abort = new AbortController();
     const onBytes = () => abort.abort(new Error('enough'));
-    await expect(drill('validator-1', 1, { ...options(), signal: abort.signal, onBytes })).rejects.toThrow('enough');
+    await expect(drillSet('validator-1', 1, { ...options(), signal: abort.signal, onBytes })).rejects.toThrow('enough');
     expect(running).toBe(0);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import { areReadingsConsistent, evaluateInvariants, type KnownReading } from '../../../src/core/sets/positions.ts';
-import { judgeDumps } from '../../../src/features/verify/check-dumps.ts';
+import { checkDumps } from '../../../src/features/verify/check-dumps.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
@@ -34,7 +34,7 @@ const judgeReadings = (protocol: Protocol, ...readings: KnownReading[]) =>
   });
 
 const judgeAsDumps = (...readings: KnownReading[]) =>
-  judgeDumps(
+  checkDumps(
     readings.map((reading, index) => ({ about: `dump-${index}`, reading })),
     canton.laws,
   );

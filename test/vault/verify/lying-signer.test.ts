@@ -1,11 +1,13 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { ChainAgreement, ChainRecord, Evidence } from '../../../src/core/chain/chain.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import type { EndReceipt } from '../../../src/core/sets/receipts.ts';
-import { deepChain } from '../../../src/features/verify/verify-deep.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createVaultContext } from '../../../src/features/shared/context.ts';
+import { createChainVerifier } from '../../../src/features/verify/chain-verifier.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
@@ -18,6 +20,7 @@ import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
 import { keptHere } from '../../support/checkpoints.ts';
+import { createTestContext } from '../../support/context.ts';
 import { lie, type Objects, valueAt } from '../../support/lies.ts';
 import { delivered, threeRuns } from '../../support/members/copy.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -54,23 +57,19 @@ const checkpoints = keptHere();
 const BOUNDS = { fewest: 1, alwaysProved: 1 };
 
 /**
- * As `verify --all` does it, and in the plain form without and with a checkpoint. `config`: a file in this folder. There is
- * none by default.
+ * As `verify --all` does it, and in the plain form without and with a checkpoint. By default there is no config.
  */
-async function prove(vault: MemoryVault, config = 'none', warn = (_line: string) => {}): Promise<VerifyReport> {
-  const shell = {
-    signal: AbortSignal.any([]),
-    note: () => {},
-    warn,
-    cwd: import.meta.dirname,
-    env: {},
-    flags: { config },
-  };
+async function prove(
+  vault: MemoryVault,
+  findConfig = () => undefined,
+  events: ProgressEvent[] = [],
+): Promise<VerifyReport> {
+  const ctx = createVaultContext(createTestContext({ cwd: import.meta.dirname, events }), {}, findConfig);
   const options: Parameters<typeof verifyVault>[0] = {
     vault,
     publicKeys: [world.keys.publicKey],
     depth: 'bytes',
-    deepChain: deepChain(shell as unknown as CliContext, vault),
+    deepChain: createChainVerifier(ctx, vault),
     protocolNamed: (name) => (name === 'toy' ? toyProtocol : getProtocol(name)),
   };
   const report = await verifyVault(options);
@@ -293,9 +292,9 @@ describe('what somebody with the signing key seals', () => {
   });
 
   test('is proven beside a config that cannot be read', async () => {
-    const warnings: string[] = [];
-    const notAConfig = 'lying-signer.test.ts';
-    const { status } = await prove(world.vault, notAConfig, (line) => warnings.push(line));
+    const events: ProgressEvent[] = [];
+    const { status } = await prove(world.vault, () => void parseConfig('ledgerhold.yaml', 'not a config'), events);
+    const warnings = events.filter(({ type }) => type === 'warning').map(({ message }) => message);
     expect(status).toBe('proven');
     expect(warnings).toEqual([expect.stringContaining('seals are not checked')]);
   });

@@ -1,7 +1,20 @@
 import { type Command, Option } from 'commander';
-import { type ChainVerifyFlags, chainVerify } from '../../../features/verify/verify.ts';
-import { HASH_RULES } from '../../../protocols/ethereum/blocks/hash-rules.ts';
-import type { HandlerFactory } from '../../command.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import { ChainFilesJson, toChainFilesJson } from '../../../features/verify/chain-files-json.ts';
+import { verifyChainFiles } from '../../../features/verify/verify-chain-files.ts';
+import { HASH_RULES, type RuleChoice } from '../../../protocols/ethereum/blocks/hash-rules.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { createBaseContext } from '../../context.ts';
+import { formatChainFiles } from '../../render/chain/verify.ts';
+import { createFileTracker } from '../../render/chain/verify-progress.ts';
+import { STATUS_CODES } from '../../status-codes.ts';
+
+interface ChainVerifyFlags {
+  readonly after?: string;
+  readonly expectHead?: string;
+  readonly genesis?: string;
+  readonly rule: RuleChoice;
+}
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -10,11 +23,35 @@ export function define(command: Command, act: HandlerFactory): void {
     .argument('<file...>', 'exports or archives of blocks, or a folder of them, in any order')
     .option('--after <hash>', 'the block that the first file follows')
     .option('--expect-head <hash>', 'the last block of the last file; finds a removed tail')
-    .option('--genesis <file>', 'the network’s genesis file; also proves which validators committed each block')
+    .option('--genesis <file>', 'the network’s genesis file; also verifies which validators committed each block')
     .addOption(
-      new Option('--rule <rule>', 'how to compute a block’s hash from its header; auto: found by the header')
+      new Option('--rule <rule>', 'how to compute a block’s hash from its header; auto: detected from the header')
         .choices(['auto', ...HASH_RULES])
         .default('auto'),
     )
-    .action(act<ChainVerifyFlags>(chainVerify));
+    .action(act<ChainVerifyFlags>(runChainVerify));
+}
+
+async function runChainVerify(
+  cli: CliContext,
+  { after, expectHead, ...flags }: ChainVerifyFlags,
+  files: readonly string[],
+): Promise<CommandResult> {
+  const expected = {
+    ...(after !== undefined && { after: parseBlockHash('--after', after) }),
+    ...(expectHead !== undefined && { head: parseBlockHash('--expect-head', expectHead) }),
+  };
+  const request = { ...flags, files, expected, trackFiles: createFileTracker(cli) };
+  const result = await verifyChainFiles(createBaseContext(cli), request);
+  return {
+    ...STATUS_CODES[result.status],
+    data: toChainFilesJson(result),
+    schema: ChainFilesJson,
+    text: formatChainFiles(result),
+  };
+}
+
+function parseBlockHash(option: string, text: string): string {
+  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) return `0x${text.replace(/^0x/i, '').toLowerCase()}`;
+  throw new UsageError(`${option} "${text}" is not a block hash`, 'Give the 64 hexadecimal digits of a block’s hash.');
 }

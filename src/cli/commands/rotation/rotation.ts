@@ -1,20 +1,61 @@
 import type { Command } from 'commander';
-import { type BeginFlags, rotationBegin } from '../../../features/keys/begin.ts';
-import { rotationStatus, type StatusFlags } from '../../../features/keys/status.ts';
-import type { HandlerFactory } from '../../command.ts';
+import { type BeginRotationRequest, beginRotation, parseFingerprint } from '../../../features/keys/begin.ts';
+import type { RotationCheck } from '../../../features/keys/check-rotation.ts';
+import {
+  RotationBeginJson,
+  RotationStatusJson,
+  toRotationBeginJson,
+  toRotationStatusJson,
+} from '../../../features/keys/json.ts';
+import { type RotationStatusRequest, readRotationStatus } from '../../../features/keys/status.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { pickWorstExitCode } from '../../exit-codes.ts';
+import { formatNoRotation, formatRotationCheck } from '../../render/rotation.ts';
+import { KIND_EXIT_CODES } from '../../status-codes.ts';
+import { backup } from '../sets/backup.ts';
 
-const NODE = ['--node <name>', 'where the config has several'] as const;
+type BeginFlags = Pick<BeginRotationRequest, 'key' | 'node'>;
 
 export function define(command: Command, act: HandlerFactory): void {
   command
     .command('begin')
     .description('back up a node with its new key, and say whether the old key may be revoked')
     .requiredOption('--key <fingerprint>', 'the new key, as `keys.secret.list()` prints it in Canton’s console')
-    .option('--node <name>', 'default: the one that has the key')
-    .action(act<BeginFlags>(rotationBegin));
+    .option('--node <name>', 'the node to back up; default: the one that has the key')
+    .action(act<BeginFlags>(runBegin));
   command
     .command('status')
-    .description('whether that answer still holds: it expires when the node gets another key')
-    .option(...NODE)
-    .action(act<StatusFlags>(rotationStatus));
+    .description('check whether the old key may still be revoked; that ends when the node gets another key')
+    .option('--node <name>', 'the node to check, if the config has several')
+    .action(act<RotationStatusRequest>(runStatus));
 }
+
+async function runBegin(cli: CliContext, flags: BeginFlags): Promise<CommandResult> {
+  const key = parseFingerprint(flags.key);
+  const result = await beginRotation(await loadContext(cli), {
+    ...flags,
+    key,
+    runBackup: async (request) => {
+      for (const line of (await backup(cli, request)).text) cli.note(line);
+    },
+  });
+  return {
+    ...getVerdict(result.check),
+    data: toRotationBeginJson(result),
+    schema: RotationBeginJson,
+    text: formatRotationCheck(result.check, result.key),
+  };
+}
+
+async function runStatus(cli: CliContext, flags: RotationStatusRequest): Promise<CommandResult> {
+  const result = await readRotationStatus(await loadContext(cli), flags);
+  const json = { data: toRotationStatusJson(result), schema: RotationStatusJson };
+  if (result.check === undefined) return { exit: 1, code: 'NO_ROTATION', ...json, text: formatNoRotation(result.node) };
+  return { ...getVerdict(result.check), ...json, text: formatRotationCheck(result.check) };
+}
+
+const getVerdict = ({ blockers }: RotationCheck): Pick<CommandResult, 'exit' | 'code'> => ({
+  exit: pickWorstExitCode(blockers.map(({ kind }) => KIND_EXIT_CODES[kind])),
+  code: blockers.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
+});

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { drillText } from '../../../../src/cli/render/restore/drill.ts';
+import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
 test('a drill that opened only keys does not speak of servers', () => {
@@ -17,7 +17,7 @@ test('a drill that opened only keys does not speak of servers', () => {
     startedAt: at,
     endedAt: at,
   };
-  const text = drillText(result, 'drills/master/1.json');
+  const text = formatDrillReport({ result, record: 'drills/master/1.json' });
   expect(text[0]).toBe('master/1 passed its drill: what comes back is what was captured.');
   expect(text.join('\n')).not.toContain('server');
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '../../../../src/core/vault.ts';
-import { chainDrill } from '../../../../src/features/restore/apply/chain/drill.ts';
+import { drillChain } from '../../../../src/features/restore/drill/drill-chain.ts';
 import { startProgram } from '../../../../src/io/postgres/program.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
@@ -32,7 +32,7 @@ interface RealChain {
 }
 
 const drillOf = ({ vault, genesis }: RealChain, binary: string, args: readonly string[], dir: string) =>
-  chainDrill('consortium', {
+  drillChain('consortium', {
     vault,
     publicKeys: [keys.publicKey],
     client: 'geth',

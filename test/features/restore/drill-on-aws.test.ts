@@ -2,15 +2,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
 import { getDrillMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import { drillIfDeployed } from '../../../src/features/restore/plan/drill-on-aws.ts';
+import { drillIfDeployed } from '../../../src/features/restore/drill/drill-on-aws.ts';
+import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
+import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
 import { drillWorld } from '../../support/drills/world.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
@@ -61,14 +66,8 @@ const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) =>
   } as Parameters<typeof recordDrill>[2]);
 };
 
-const notes: string[] = [];
-const drilled = (asked: Parameters<typeof drillIfDeployed>[1] = {}) => {
-  const clock = { now: () => new Date() };
-  const signal = new AbortController().signal;
-  const flags = { config: 'ledgerhold.yaml', json: false, quiet: false };
-  const note = (line: string) => void notes.push(line);
-  return drillIfDeployed({ flags, cwd: folder, env: {}, clock, signal, note } as unknown as CliContext, asked);
-};
+const drilled = async ({ vault, ...request }: { node?: string; set?: string; vault?: string } = {}) =>
+  drillIfDeployed(await loadTestContext({ cwd: folder, env: {} }, vault === undefined ? {} : { vault }), request);
 
 test.each([
   ['passed', 0],
@@ -79,18 +78,23 @@ test.each([
     execution.enter('Restore');
     execution.succeed({ drillCheck: { outcome, record: await record(outcome), text: 'any' } });
   };
-  const result = await drilled();
-  expect(result).toMatchObject({ exit, code: `DRILL_${outcome.toUpperCase()}`, nouns: { set: 'toy-1/1', outcome } });
-  expect(notes).toContain('Restore');
+  const events: ProgressEvent[] = [];
+  const report = await runDrill(await loadTestContext({ cwd: folder, env: {}, events }), {});
+  expect(report).toMatchObject({ result: { set: 'toy-1/1', outcome }, record: 'drills/toy-1/00000001.json' });
+  assertMatchesSchema(DrillJson, toDrillJson(report));
+  expect(events).toContainEqual({ type: 'progress', message: 'Restore' });
   const [started] = fake.executions.values();
   expect(JSON.parse(started?.input ?? '')).toEqual({ asked: { node: 'toy-1', by: 'person' } });
-  if (outcome === 'passed') expect(result?.text.join()).toContain('on AWS');
+  fake.executions.clear();
+  const printed = await runCli(['drill'], { cwd: folder });
+  expect(printed.exit).toBe(exit);
+  if (outcome === 'passed') expect(printed.stdout).toContain('on AWS');
 });
 
 test('a drill that has only opened files names no recovery time', async () => {
   fake.onStart = async (execution) =>
     execution.succeed({ drillCheck: { outcome: 'passed', record: await record('passed', 0), text: 'any' } });
-  expect((await drilled())?.text.join()).toContain('Nothing was restored');
+  expect((await runCli(['drill'], { cwd: folder })).stdout).toContain('Nothing was restored');
 });
 
 test('a refused drill ends with the error from AWS, by its name', async () => {

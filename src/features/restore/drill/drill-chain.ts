@@ -1,19 +1,26 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import { formatSetId, Instant } from '../../../../core/names.ts';
-import type { Clock } from '../../../../core/ports.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { HISTORY } from '../../../../vault/chain/history.ts';
-import { readHeadManifest, readSealedManifest } from '../../../../vault/manifest-log.ts';
-import { NoSuchSet } from '../../../../vault/manifests.ts';
-import type { DrillResult } from '../drill.ts';
-import { type Attempt, type DrillStep, type StepOptions, stepper, worst } from '../drill-steps.ts';
-import { fitClient } from './fit-client.ts';
-import { restoreChain } from './restore.ts';
-import { type HistoryProof, hasPayloadSets, refuseDoubt, type SoundHistory, soundHistory } from './sound-history.ts';
+import type { ChainRecord } from '../../../core/chain/chain.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import { formatSetId, Instant } from '../../../core/names.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { Client } from '../../../protocols/ethereum/clients.ts';
+import type { ClientPaths } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { HISTORY } from '../../../vault/chain/history.ts';
+import { readHeadManifest, readSealedManifest } from '../../../vault/manifest-log.ts';
+import { NoSuchSet } from '../../../vault/manifests.ts';
+import { fitClient } from '../apply/chain/fit-client.ts';
+import { restoreChain } from '../apply/chain/restore.ts';
+import {
+  type HistoryProof,
+  hasPayloadSets,
+  refuseDoubt,
+  type SoundHistory,
+  soundHistory,
+} from '../apply/chain/sound-history.ts';
+import type { DrillResult } from './drill-set.ts';
+import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
 export interface ChainDrillOptions extends HistoryProof, StepOptions {
   readonly client: Client;
@@ -34,9 +41,9 @@ export interface ChainDrillOptions extends HistoryProof, StepOptions {
  * to the recovery time. Removes everything afterwards. Rejects only if the drill says nothing about the history: with
  * `NoSuchSet`, `ClientMissing`, `ClientTooNew`, `ChainDamaged`, the reason of `signal`, or a bug.
  */
-export async function chainDrill(node: string, options: ChainDrillOptions): Promise<DrillResult> {
+export async function drillChain(node: string, options: ChainDrillOptions): Promise<DrillResult> {
   const places = { ...options.places, binary: await fitClient(options.client, options.places, options.environment) };
-  const startedAt = instant(options.clock);
+  const startedAt = Instant.parse(options.clock.now().toISOString());
   const began = options.elapsed();
   const { vault, seq: wanted } = options;
   const head = await (wanted === undefined
@@ -44,10 +51,14 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
     : readSealedManifest(vault, HISTORY, node, wanted));
   if (head === undefined) throw new NoSuchSet(`of the chain ${node}`, []);
   const steps: DrillStep[] = [];
-  const attempt = stepper(steps, options);
+  const runStep = createStepRunner(steps, options);
   const { network, seq } = head.value;
-  const records = await attempt('prove the history', async () => proved(await soundHistory(node, options, seq)), began);
-  if (records !== undefined) await rehearse(records, { ...options, places }, attempt);
+  const records = await runStep(
+    'prove the history',
+    async () => acceptHistory(await soundHistory(node, options, seq)),
+    began,
+  );
+  if (records !== undefined) await restoreTemporaryChain(records, { ...options, places }, runStep);
   return {
     format: 'ledgerhold/drill/1',
     network,
@@ -55,14 +66,18 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
     set: formatSetId(node, seq),
     manifest: head.sha256,
     startedAt,
-    endedAt: instant(options.clock),
-    outcome: worst(steps),
+    endedAt: Instant.parse(options.clock.now().toISOString()),
+    outcome: getOverallOutcome(steps),
     steps,
     rtoMilliseconds: steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0),
   };
 }
 
-async function rehearse(records: readonly ChainRecord[], options: ChainDrillOptions, attempt: Attempt): Promise<void> {
+async function restoreTemporaryChain(
+  records: readonly ChainRecord[],
+  options: ChainDrillOptions,
+  runStep: RunStep,
+): Promise<void> {
   const folder = await mkdtemp(join(options.dir ?? tmpdir(), 'ledgerhold-drill-'));
   try {
     const datadir = join(folder, 'datadir');
@@ -70,17 +85,15 @@ async function rehearse(records: readonly ChainRecord[], options: ChainDrillOpti
     const hasTessera = await hasPayloadSets(options.vault, records[0]?.node ?? '');
     // No node starts from a drill. Its last step says if private state was left out.
     const job = { ...options, places, work: join(folder, 'work'), records, hasTessera, acceptsNoPrivateState: true };
-    await restoreChain(job, attempt);
+    await restoreChain(job, runStep);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-function proved(history: SoundHistory) {
+function acceptHistory(history: SoundHistory) {
   refuseDoubt(history);
   const { records } = history;
-  const text = `${records.length} files, blocks 0 to ${records.at(-1)?.end.number}: signatures, links and agreement`;
+  const text = `${formatCount(records.length, 'file')}, blocks 0 to ${records.at(-1)?.end.number}: signatures, links and agreement`;
   return { value: records, text };
 }
-
-const instant = ({ now }: Clock): Instant => Instant.parse(now().toISOString());

@@ -11,25 +11,25 @@ import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
-import { rehearseStart, STAYING, type StartOrder } from './drill-start.ts';
-import { type Attempt, type DrillStep, type StepEnd, type StepOptions, stepper, worst } from './drill-steps.ts';
-import { VolumeNotDrilled } from './errors.ts';
-import { checkMeaning, type Meaning, type Restored, readingOf } from './reading.ts';
-import { meaningOf } from './soundness.ts';
+import { VolumeNotDrilled } from '../apply/errors.ts';
+import { checkMeaning, type Meaning, type Restored, readingOf } from '../apply/reading.ts';
+import { meaningOf } from '../apply/soundness.ts';
+import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
+import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
 export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions {
   /** Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
-  readonly startServer: (wanted: WantedServer) => Promise<IsolatedServer>;
+  readonly startServer: (spec: ServerSpec) => Promise<IsolatedServer>;
   readonly clock: Clock;
   /** Starts the node's software on the restored databases at the end. */
-  readonly start?: StartOrder;
-  /** Restored bytes of a dump, and its whole size. */
+  readonly start?: StartOptions;
+  /** Called with the restored bytes of a dump, and its total size. */
   readonly onBytes?: (component: string, bytes: number, of: number) => void;
 }
 
 /** The server that a dump needs. */
-export interface WantedServer {
+export interface ServerSpec {
   /** The first component that needs it. Dumps of the same kind and version share a server. */
   readonly component: string;
   /** `Artifact.content` of the dump. */
@@ -46,14 +46,15 @@ export type DrillResult = Omit<DrillRecord, 'signer'>;
  * recovery time. A failed step ends the drill. Rejects only if the drill says nothing about the set: with `NoSuchSet`,
  * `IdentityNeeded`, the reason of `signal`, or a bug.
  */
-export async function drill(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
-  const startedAt = instant(options.clock);
+export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
+  const startedAt = Instant.parse(options.clock.now().toISOString());
   const began = options.elapsed();
   const set = await verifySingleSet(node, seq, options);
   const steps: DrillStep[] = [];
-  const attempt = stepper(steps, options);
-  const meaning = await attempt('prove the set', async () => proved(set), began);
-  if (meaning !== undefined) await rehearse(set, meaning, attempt, options);
+  const runStep = createStepRunner(steps, options);
+  const checkSet = async () => ({ value: meaningOf(set, false), text: 'signature, chain, order and receipts' });
+  const meaning = await runStep('prove the set', checkSet, began);
+  if (meaning !== undefined) await restoreAndCheck(set, meaning, runStep, options);
   const { network } = set.manifest.value;
   return {
     format: 'ledgerhold/drill/1',
@@ -62,35 +63,43 @@ export async function drill(node: string, seq: number, options: DrillOptions): P
     set: set.report.set,
     manifest: set.manifest.sha256,
     startedAt,
-    endedAt: instant(options.clock),
-    outcome: worst(steps),
+    endedAt: Instant.parse(options.clock.now().toISOString()),
+    outcome: getOverallOutcome(steps),
     steps,
-    rtoMilliseconds: steps.reduce((sum, { name, milliseconds }) => sum + (name === STAYING ? 0 : milliseconds), 0),
+    rtoMilliseconds: steps.reduce(
+      (sum, { name, milliseconds }) => sum + (name === STAY_HEALTHY_STEP ? 0 : milliseconds),
+      0,
+    ),
   };
 }
 
-async function rehearse(set: VerifiedSet, meaning: Meaning, attempt: Attempt, options: DrillOptions): Promise<void> {
+async function restoreAndCheck(
+  set: VerifiedSet,
+  meaning: Meaning,
+  runStep: RunStep,
+  options: DrillOptions,
+): Promise<void> {
   const servers = new Map<string, IsolatedServer>();
-  const parts = set.proof.artifacts.map((part) => ({ ...part, wanted: wantedServer(set, part) }));
+  const parts = set.proof.artifacts.map((part) => ({ ...part, spec: getServerSpec(set, part) }));
   try {
-    for (const { artifact, wanted } of parts) {
+    for (const { artifact, spec } of parts) {
       if (artifact.content in VOLUME_CONTENTS) continue;
-      if (meaning.contents?.[artifact.content] !== undefined || servers.has(nameOf(wanted))) continue;
-      const server = await attempt('start a server of its own', async () => {
-        const value = await options.startServer(wanted);
+      if (meaning.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
+      const server = await runStep('start a server of its own', async () => {
+        const value = await options.startServer(spec);
         return { value, text: value.title };
       });
       if (server === undefined) return;
-      servers.set(nameOf(wanted), server);
+      servers.set(getServerKey(spec), server);
     }
     const restored: Restored[] = [];
     for (const part of parts) {
-      // Only a database has a server's version.
-      if (part.artifact.content in VOLUME_CONTENTS && part.wanted.major !== undefined) {
-        await attempt(`restore ${part.component}`, () => Promise.reject(new VolumeNotDrilled(part.component)));
+      // A volume with a server version holds a database, which cannot be restored here.
+      if (part.artifact.content in VOLUME_CONTENTS && part.spec.major !== undefined) {
+        await runStep(`restore ${part.component}`, () => Promise.reject(new VolumeNotDrilled(part.component)));
         return;
       }
-      const reading = await bringBack(part, meaning, servers.get(nameOf(part.wanted)), attempt, options);
+      const reading = await restorePart(part, meaning, servers.get(getServerKey(part.spec)), runStep, options);
       const attested = set.proof.receipts.get(part.component)?.end?.value.reading;
       restored.push({
         component: part.component,
@@ -100,28 +109,29 @@ async function rehearse(set: VerifiedSet, meaning: Meaning, attempt: Attempt, op
         absent: isAbsence(part.artifact),
       });
     }
-    await attempt('check positions and identity', async () => {
+    await runStep('check positions and identity', async () => {
       checkMeaning(set.report.set, restored, meaning, false);
       return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
     });
-    if (options.start !== undefined) await rehearseStart(options.start, loginsOf(parts, servers), attempt, options);
+    if (options.start !== undefined)
+      await startAndWatchNode(options.start, getLogins(parts, servers), runStep, options);
   } finally {
     for (const server of servers.values()) await server.stop();
   }
 }
 
-/** Of each restored database, by component. */
-function loginsOf(
-  parts: readonly { readonly component: string; readonly wanted: WantedServer }[],
+/** The login of each restored database, by component. */
+function getLogins(
+  parts: readonly { readonly component: string; readonly spec: ServerSpec }[],
   servers: ReadonlyMap<string, IsolatedServer>,
 ): ReadonlyMap<string, DatabaseLogin> {
-  const logins = parts.map(({ component, wanted }) => {
-    return [component, servers.get(nameOf(wanted))?.getLogin(component)] as const;
+  const logins = parts.map(({ component, spec }) => {
+    return [component, servers.get(getServerKey(spec))?.getLogin(component)] as const;
   });
   return new Map(logins.flatMap(([component, login]) => (login === undefined ? [] : [[component, login]])));
 }
 
-function wantedServer({ proof }: VerifiedSet, { component, artifact }: Part): WantedServer {
+function getServerSpec({ proof }: VerifiedSet, { component, artifact }: Part): ServerSpec {
   const version = proof.receipts.get(component)?.end?.value.versions['server'];
   return {
     component,
@@ -130,12 +140,7 @@ function wantedServer({ proof }: VerifiedSet, { component, artifact }: Part): Wa
   };
 }
 
-const nameOf = ({ content, major }: WantedServer): string => `${content} of ${major}`;
-
-const proved = (set: VerifiedSet): StepEnd<Meaning> => ({
-  value: meaningOf(set, false),
-  text: 'signature, chain, order and receipts',
-});
+const getServerKey = ({ content, major }: ServerSpec): string => `${content} of ${major}`;
 
 interface Part {
   readonly component: string;
@@ -144,18 +149,18 @@ interface Part {
 }
 
 /** Restores a dump, or opens another artifact, and returns its reading. */
-async function bringBack(
+async function restorePart(
   { component, role, artifact }: Part,
   meaning: Meaning,
   server: IsolatedServer | undefined,
-  attempt: Attempt,
+  runStep: RunStep,
   options: DrillOptions,
 ): Promise<Reading | undefined> {
   const { size } = artifact.plain;
   const open = () => openArtifact(options.vault, artifact, options.decrypt);
   const reader = meaning.contents?.[artifact.content];
   if (reader !== undefined) {
-    return attempt(`open ${component}`, async () => {
+    return runStep(`open ${component}`, async () => {
       if (reader.stream !== undefined) return { value: await reader.stream(open()), text: formatBytes(size) };
       const bytes = Buffer.concat(await Array.fromAsync(open()));
       const value = reader(bytes);
@@ -165,7 +170,7 @@ async function bringBack(
     });
   }
   if (server === undefined) return undefined;
-  return attempt(`restore ${component}`, async () => {
+  return runStep(`restore ${component}`, async () => {
     const onBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
     const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
     const facts = await server.queryFacts(component, meaning.positions.queries);
@@ -173,5 +178,3 @@ async function bringBack(
     return { value: readingOf(component, role, facts, meaning), text };
   });
 }
-
-const instant = ({ now }: Clock): Instant => Instant.parse(now().toISOString());

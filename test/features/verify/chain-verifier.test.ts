@@ -5,10 +5,10 @@ import { pathToFileURL } from 'node:url';
 import { zstdCompressSync } from 'node:zlib';
 import { RLP } from '@ethereumjs/rlp';
 import { expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
 import type { ChainRecord } from '../../../src/core/chain/chain.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { deepChain } from '../../../src/features/verify/verify-deep.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createChainVerifier } from '../../../src/features/verify/chain-verifier.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
@@ -17,6 +17,7 @@ import { getChainFileKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
 import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
+import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { valueAt } from '../../support/lies.ts';
 
 test('a record that names another compression than its file in a folder has is wrong', async () => {
@@ -28,20 +29,11 @@ test('a record that names another compression than its file in a folder has is w
   try {
     await mkdir(dirname(join(folder, key)), { recursive: true });
     await writeFile(join(folder, key), vault.objects.get(key) ?? '');
-    const view = { begin: () => {}, update: () => {}, end: () => {}, fail: () => {}, close: async () => {} };
-    const shell = {
-      signal: AbortSignal.any([]),
-      note: () => {},
-      warn: () => {},
-      progress: async () => view,
-      cwd: folder,
-      env: {},
-      flags: { config: 'none' },
-    };
-    const prove = deepChain(shell as unknown as CliContext, { url: pathToFileURL(folder).href } as Vault);
-    expect(await prove([record])).toEqual([]);
+    const ctx = createTestVaultContext({ cwd: folder }, {});
+    const verify = createChainVerifier(ctx, { url: pathToFileURL(folder).href } as Vault);
+    expect(await verify([record])).toEqual([]);
     const lying = { ...record, file: { ...record.file, compression: 'gzip' as const } };
-    expect(await prove([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
+    expect(await verify([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
   } finally {
     await rm(folder, { recursive: true });
   }
@@ -56,16 +48,13 @@ test.each([
   const record = valueAt<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
   const key = getChainFileKey(CHAIN_NODE, record.file.name);
   const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
-  const shell = { signal: AbortSignal.any([]), note: () => {}, cwd: tmpdir(), env: {}, flags: { config: 'none' } };
-  const prove = (bytes: Buffer) => {
+  const ctx = createTestVaultContext({ cwd: tmpdir() }, {});
+  const verify = (bytes: Buffer) => {
     world.vault.objects.set(key, bytes);
-    return deepChain(
-      shell as unknown as CliContext,
-      world.vault,
-    )([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
+    return createChainVerifier(ctx, world.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
   };
-  expect(await prove(frame)).toEqual([]);
-  expect(await prove(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
+  expect(await verify(frame)).toEqual([]);
+  expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
 });
 
 test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
@@ -108,13 +97,13 @@ test('the genesis is held against the block 0 that the history has now, not agai
     };
     const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
     await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
-    const warn = (line: string) => expect(line).toBe('');
-    const shell = { signal: AbortSignal.any([]), note: () => {}, warn, cwd: folder, env: {} };
-    const prove = deepChain({ ...shell, flags: { config: 'ledgerhold.yaml' } } as unknown as CliContext, vault);
-    expect(await prove([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
-    expect(await prove([real, forged])).toMatchObject([
+    const events: ProgressEvent[] = [];
+    const verify = createChainVerifier(await loadTestContext({ cwd: folder, events }), vault);
+    expect(await verify([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
+    expect(await verify([real, forged])).toMatchObject([
       { code: 'BLOCKS_WRONG', text: expect.stringContaining('another chain') },
     ]);
+    expect(events.filter(({ type }) => type === 'warning')).toEqual([]);
   } finally {
     await rm(folder, { recursive: true });
   }

@@ -1,6 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CliContext } from '../../cli/command.ts';
 import { readStoredBytes } from '../../io/decompressed-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/files/checksums.ts';
@@ -13,20 +12,20 @@ import {
 import { groupSplitFiles } from '../../protocols/ethereum/files/split-files.ts';
 import type { HistoryProblem } from '../../protocols/ethereum/history.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
-import { resolveUserPath } from '../shared/paths.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
-/** All files, also those of folders. Named as given: others who get the result do not know the paths of this machine. */
-export async function filesMeant(shell: CliContext, given: readonly string[]): Promise<readonly InputFile[]> {
-  const names = (await Promise.all(given.map((name) => filesIn(shell, name)))).flat();
-  const files = names.map((name) => resolveUserPath(shell.cwd, name));
+/** Expands folders, and groups split files. Names stay as given: local paths mean nothing to readers of the result. */
+export async function listInputFiles(ctx: BaseContext, given: readonly string[]): Promise<readonly InputFile[]> {
+  const names = (await Promise.all(given.map((name) => expandFolder(ctx, name)))).flat();
+  const files = names.map((name) => ctx.resolvePath(name));
   const twice = names.find((_, at) => files.indexOf(files[at] ?? '') !== at);
   if (twice !== undefined) throw new UsageError(`${twice} is named twice`, 'Name each file of the history once.');
-  return groupSplitFiles(names, (name) => resolveUserPath(shell.cwd, name));
+  return groupSplitFiles(names, (name) => ctx.resolvePath(name));
 }
 
 /** Separates lists of checksums from files of blocks. */
-export async function withoutChecksums(given: readonly InputFile[]) {
+export async function separateChecksumLists(given: readonly InputFile[]) {
   const keccak = await createKeccak256();
   const files: InputFile[] = [];
   const lists: Checksums[] = [];
@@ -40,13 +39,13 @@ export async function withoutChecksums(given: readonly InputFile[]) {
   throw new UsageError(`${names} has no blocks, only checksums`, 'Give the files of blocks too.');
 }
 
-/** Holds each given file against the lists beside it. The first report of a file has its problem. */
-export function listProblems(
+/** Checks each file against the checksum lists. The problem of an archive is assigned to its first entry. */
+export function listChecksumProblems(
   lists: readonly Checksums[],
   files: readonly InputFile[],
   reports: readonly ChainFileReport[],
 ): HistoryProblem[] {
-  const byFile = Map.groupBy(reports, ({ file }) => givenFile(files, file)?.name ?? file);
+  const byFile = Map.groupBy(reports, ({ file }) => findInputFile(files, file)?.name ?? file);
   const summed = [...byFile].map(([name, [first]]) => ({ name, sums: first?.sums ?? [] }));
   return findChecksumProblems(lists, summed).map((problem) => ({
     ...problem,
@@ -54,22 +53,22 @@ export function listProblems(
   }));
 }
 
-/** The file that a report is about. It may be an archive. */
-const givenFile = (files: readonly InputFile[], file: string): InputFile | undefined =>
+/** Finds the input file that a report is about, or the archive that contains it. */
+const findInputFile = (files: readonly InputFile[], file: string): InputFile | undefined =>
   files.find(({ name }) => file === name || file.startsWith(`${name}/`));
 
-/** The blocks of a file that was verified. */
-export async function* blocksAgain(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
-  const { name = file, pieces = [] } = givenFile(files, file) ?? {};
-  const stored = concatStreams(pieces.map((piece) => readStoredBytes(piece, () => {})));
+/** Reads the blocks of a reported file again. */
+export async function* readBlocks(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
+  const { name = file, pieces = [] } = findInputFile(files, file) ?? {};
+  const stored = concatStreams(pieces.map((path) => readStoredBytes(path, () => {})));
   for await (const part of readFileParts(stored, name, await createKeccak256())) {
     if ('blocks' in part && part.name === file) return yield* part.blocks;
   }
 }
 
-/** In a folder, all files but hidden ones. */
-async function filesIn(shell: CliContext, name: string): Promise<string[]> {
-  const path = resolveUserPath(shell.cwd, name);
+/** Lists the files in a folder, except hidden ones. Any other path is returned as it is. */
+async function expandFolder(ctx: BaseContext, name: string): Promise<string[]> {
+  const path = ctx.resolvePath(name);
   const isFolder = await stat(path).then(
     (stats) => stats.isDirectory(),
     () => false,

@@ -1,31 +1,30 @@
-import type { CliContext } from '../../../cli/command.ts';
-import { isSetNode } from '../../../config/order.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { createViolation, type Finding } from '../../../core/proof.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { getVolumeSnapshotId, type VolumeListing, wasLocationListed } from '../../../core/sets/volumes.ts';
-import { loadedIfThere } from '../../shared/config.ts';
-import { ownVolumes } from '../own-snapshots.ts';
+import { isSetNode } from '../../config/order.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { getVolumeSnapshotId, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import { ownVolumes } from '../backup/own-snapshots.ts';
+import type { VaultContext } from '../shared/context.ts';
 
 /**
- * Looks for the snapshots of volumes that a set needs. The vault has only their names, so that without a config that says where
- * they are, nothing is proved.
+ * Creates a function that checks that a set's volume snapshots still exist. The vault has only their names, so the
+ * result is `unknown` without a config that says where they are.
  */
-export function lostVolumes(shell: CliContext): (set: Manifest) => Promise<Finding[]> {
+export function createVolumeVerifier(ctx: VaultContext): (set: Manifest) => Promise<Finding[]> {
   const lists = new Map<string, Promise<VolumeListing | string>>();
   return async (set) => {
     const needed = Map.groupBy(set.components, ({ component }) => getVolumeSnapshotId(set, component));
     needed.delete(undefined);
     if (needed.size === 0) return [];
-    const seen = lists.get(set.node) ?? look(shell, set);
-    lists.set(set.node, seen);
-    const found = await seen;
+    const listing = lists.get(set.node) ?? listNodeSnapshots(ctx, set);
+    lists.set(set.node, listing);
+    const found = await listing;
     return [...needed].flatMap(([id = '', parts]): Finding[] => {
       const names = parts.map(({ component }) => component).join(' and ');
       if (typeof found === 'string' || !wasLocationListed(found, id)) {
         const reason =
           typeof found === 'string' ? found : `the config has no volume of ${set.node} in ${id.split('/')[0]}`;
-        const text = `nobody can say here whether ${id}, the volume snapshot with ${names}, still exists: ${reason}`;
+        const text = `cannot check whether ${id}, the volume snapshot with ${names}, still exists: ${reason}`;
         return [{ level: 'unknown', code: 'VOLUME_UNSEEN', about: id, text }];
       }
       const snapshot = found.snapshots.find((each) => each.id === id);
@@ -40,14 +39,17 @@ export function lostVolumes(shell: CliContext): (set: Manifest) => Promise<Findi
   };
 }
 
-/** Resolves to a text if nobody can look: why. */
-async function look(shell: CliContext, { network, node: name }: Manifest): Promise<VolumeListing | string> {
+/** Lists the volume snapshots of a set's node. Resolves to the reason if they cannot be listed. */
+async function listNodeSnapshots(
+  ctx: VaultContext,
+  { network, node: name }: Manifest,
+): Promise<VolumeListing | string> {
   try {
-    const config = (await loadedIfThere(shell))?.config;
+    const config = ctx.findConfig()?.config;
     if (config?.network !== network) return 'there is no config of its network';
     const node = config.nodes.find((each) => each.name === name);
     if (node === undefined || !isSetNode(node)) return `the config has no ${name}`;
-    const volumes = await ownVolumes(shell, config, name);
+    const volumes = await ownVolumes(ctx, config, name);
     return (await volumes?.list(name)) ?? { snapshots: [], places: new Set() };
   } catch (error) {
     if (error instanceof LedgerholdError) return error.message;

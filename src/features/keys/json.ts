@@ -1,0 +1,48 @@
+import * as z from 'zod';
+import { formatSetId, Instant, Sha256 } from '../../core/names.ts';
+import type { Json } from '../shared/json.ts';
+import type { BegunRotation } from './begin.ts';
+import type { RotationCheck } from './check-rotation.ts';
+import type { SigningKeyResult } from './rotate-signing-key.ts';
+import type { RotationStatus } from './status.ts';
+
+export const SigningKeyJson = z.object({
+  from: z.string(),
+  to: z.string(),
+  signing: z.string(),
+  publicKey: z.string(),
+  vault: z.string(),
+});
+
+export const toSigningKeyJson = (result: SigningKeyResult): Json<typeof SigningKeyJson> => ({ ...result });
+
+const CheckJson = z.object({
+  node: z.string(),
+  set: z.string(),
+  sealedAt: Instant,
+  manifest: Sha256,
+  proven: z.array(z.string()),
+  missing: z.array(z.object({ what: z.string(), remedy: z.string() })),
+});
+
+const toCheckJson = ({ set: { value, sha256 }, verifiedIn, blockers }: RotationCheck): Json<typeof CheckJson> => ({
+  node: value.node,
+  set: formatSetId(value.node, value.seq),
+  sealedAt: value.sealedAt,
+  manifest: sha256,
+  proven: verifiedIn,
+  missing: blockers.map(({ what, remedy }) => ({ what, remedy })),
+});
+
+export const RotationBeginJson = CheckJson.extend({ key: z.string() });
+
+export const toRotationBeginJson = ({ check, key }: BegunRotation): Json<typeof RotationBeginJson> => ({
+  ...toCheckJson(check),
+  key,
+});
+
+/** Has only `node` if no set was made for a rotation. */
+export const RotationStatusJson = z.union([CheckJson, z.strictObject({ node: z.string() })]);
+
+export const toRotationStatusJson = ({ node, check }: RotationStatus): Json<typeof RotationStatusJson> =>
+  check === undefined ? { node } : toCheckJson(check);

@@ -1,0 +1,93 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { dirname, relative } from 'node:path';
+import type { Signer } from '../../core/ports.ts';
+import type { Vault } from '../../core/vault.ts';
+import { getErrorCode } from '../../local/disk-errors.ts';
+import { createKeyFile, createKeyFileSigner, KeyFileUnusable } from '../../local/key-file-signer.ts';
+import { claimVaultFormat } from '../../vault/format.ts';
+import { endorseKey } from '../../vault/trust.ts';
+import type { Context } from '../shared/context.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { openWritableVault } from '../shared/vaults.ts';
+
+export interface SigningKeyRequest {
+  /** The next private key, created if it is missing. Default: a numbered file beside the current key. */
+  readonly keyFile?: string;
+  /** The ARN or alias of a KMS key to use instead of a file. */
+  readonly kms?: string;
+}
+
+export interface SigningKeyResult {
+  /** The fingerprint of the current key. */
+  readonly from: string;
+  /** The fingerprint of the next key. */
+  readonly to: string;
+  /** The YAML to write under `signing` in the config. */
+  readonly signing: string;
+  /** The path of the next public key. */
+  readonly publicKey: string;
+  /** The vault's URL. */
+  readonly vault: string;
+}
+
+/** Creates the next signing key, and lets both keys endorse each other. Repeatable. Does not change the config. */
+export async function rotateSigningKey(ctx: Context, request: SigningKeyRequest): Promise<SigningKeyResult> {
+  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const current = await openCurrentSigner(ctx, vault);
+  const next = await openNextKey(ctx, request);
+  const from = await current.fingerprint();
+  const to = await next.signer.fingerprint();
+  if (from === to) throw new UsageError('the next signing key is the current one', 'Name another key.');
+  const publicKey = ctx.path(`public-key-${to.slice(0, 8)}.pem`);
+  await writePublicKey(publicKey, await next.signer.publicKeyPem());
+  await claimVaultFormat(vault, ctx.config.network);
+  await endorseKey(vault, current, await next.signer.publicKeyPem());
+  // With this signature, the new public key also verifies earlier sets.
+  await endorseKey(vault, next.signer, await current.publicKeyPem());
+  return { from, to, signing: next.signing, publicKey, vault: vault.url };
+}
+
+async function openCurrentSigner(ctx: Context, vault: Vault): Promise<Signer> {
+  try {
+    return await openVaultSigner(ctx, vault);
+  } catch (cause) {
+    if (!(cause instanceof KeyFileUnusable)) throw cause;
+    const remedy =
+      'If it is lost, make a new key with `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
+      'Name it in signing.keyFile, and the public key of the lost one in signing.earlier.';
+    throw new UsageError(`only the current signing key can sign the next one: ${cause.message}`, remedy, { cause });
+  }
+}
+
+async function openNextKey(
+  { config: { signing }, path, resolvePath }: Context,
+  { keyFile, kms }: SigningKeyRequest,
+): Promise<{ readonly signer: Signer; readonly signing: string }> {
+  if (kms !== undefined) {
+    const { openKmsSigner } = await import('../../aws/open.ts');
+    return { signer: openKmsSigner(kms), signing: `kms: ${JSON.stringify(kms)}` };
+  }
+  const file =
+    keyFile === undefined ? path(getNextKeyFileName(signing.keyFile ?? 'signing-key.pem')) : resolvePath(keyFile);
+  await createKeyFile(file).catch((error: unknown) => {
+    if (!(error instanceof KeyFileUnusable) || getErrorCode(error.cause) !== 'EEXIST') throw error;
+  });
+  return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
+}
+
+/** `key.pem`, `key-2.pem`, `key-3.pem`. */
+export function getNextKeyFileName(name: string): string {
+  const [, stem = name, number = '1', extension = ''] = /^(.*?)(?:-(\d{1,6}))?(\.[^./]*)?$/.exec(name) ?? [];
+  return `${stem}-${Number(number) + 1}${extension}`;
+}
+
+/** Never overwrites another key. */
+async function writePublicKey(file: string, pem: string): Promise<void> {
+  try {
+    await writeFile(file, pem, { flag: 'wx' });
+  } catch (cause) {
+    if (getErrorCode(cause) === 'EEXIST' && (await readFile(file, 'utf8')) === pem) return;
+    throw new UsageError(`the public key cannot be written to ${file}`, `Check ${dirname(file)}.`, { cause });
+  }
+}

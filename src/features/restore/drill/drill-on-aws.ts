@@ -1,0 +1,78 @@
+import * as z from 'zod';
+import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
+import { getDrillMachineName } from '../../../core/deployed-names.ts';
+import { buildExecutionName, type Executions } from '../../../core/executions.ts';
+import { formatSetId } from '../../../core/names.ts';
+import { DrillRecord } from '../../../core/sets/drill.ts';
+import { isReference } from '../../../core/snapshots/janitor.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import { findSet, NoSuchSet } from '../../../vault/manifests.ts';
+import { outputOnAws, type Unended } from '../../backup/backup-on-aws.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+
+export interface AwsDrill {
+  readonly result: DrillRecord;
+  /** The vault key of the signed record. */
+  readonly record: string;
+  /** The ARN of the workflow's execution. */
+  readonly execution: string;
+}
+
+/**
+ * Drills the newest set on AWS if the config says that this node is drilled there. Undefined if the drill must run on
+ * this machine, as for a named set or another vault. Rejects with `UsageError` if only AWS could restore that set.
+ */
+export async function drillIfDeployed(
+  ctx: VaultContext,
+  { node, set }: { readonly node?: string; readonly set?: string },
+): Promise<AwsDrill | undefined> {
+  const config = ctx.access.vault === undefined ? ctx.findConfig()?.config : undefined;
+  const name = node ?? (config?.nodes.length === 1 ? config.nodes[0]?.name : undefined);
+  // AWS only opens dumps, whereas this machine can restore them.
+  const isDeployed =
+    config !== undefined && getDrilledNodes(config).some((each) => each.restores && each.node === name);
+  if (set !== undefined || config?.aws === undefined || name === undefined || !isDeployed) {
+    await assertNoRdsSnapshots(await ctx.openVault(), set ?? 'latest', name, isDeployed);
+    return undefined;
+  }
+  const { openExecutions } = await import('../../../aws/executions.ts');
+  return drillOnAws(ctx, name, openExecutions(config.aws, getDrillMachineName(config.network)));
+}
+
+/** A local server cannot restore RDS snapshots. Without this check, the drill would record the set as `unknown`. */
+async function assertNoRdsSnapshots(vault: Vault, wanted: string, node: string | undefined, isDeployed: boolean) {
+  const set = await findSet(vault, wanted, node).catch((error: unknown) => {
+    // The node may be a chain. If not, the drill reports the missing set.
+    if (error instanceof NoSuchSet) return undefined;
+    throw error;
+  });
+  const { components = [], node: owner = '', seq = 0 } = set?.manifest.value ?? {};
+  const inRds = components.filter(({ artifacts }) => artifacts.some(isReference)).map(({ component }) => component);
+  if (inRds.length === 0) return;
+  throw new UsageError(
+    `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
+    isDeployed
+      ? `\`ledgerhold drill --node ${owner}\` restores the newest set there.`
+      : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
+  );
+}
+
+const ExecutionOutput = z.object({ drillCheck: z.object({ record: z.string() }) });
+
+const UNFINISHED_TEXTS: Unended = {
+  missing: 'the drill was recorded',
+  afterStop: 'Run the drill again. It first deletes the databases that this one has left.',
+  afterInterrupt: () => 'The drill continues on AWS. `ledgerhold status` shows its result when it has ended.',
+};
+
+/** Starts the drill workflow, waits for its end, and reads the record that it wrote. */
+async function drillOnAws(ctx: VaultContext, node: string, executions: Executions): Promise<AwsDrill> {
+  const name = buildExecutionName(node, 'drill', ctx.clock.now());
+  const execution = await executions.start(name, { asked: { node, by: 'person' } });
+  const { record } = ExecutionOutput.parse(await outputOnAws(ctx, execution, executions, UNFINISHED_TEXTS)).drillCheck;
+  const stored = await readDocument(await ctx.openVault(), record, DrillRecord);
+  if (stored === undefined) throw new Error(`the drill was recorded as ${record}, but that is missing`);
+  return { result: stored.value, record, execution };
+}

@@ -1,0 +1,23 @@
+import * as z from 'zod';
+import { DrillRecord } from '../../../core/sets/drill.ts';
+import type { Json } from '../../shared/json.ts';
+import type { DrillReport } from './run-drill.ts';
+
+export const DrillJson = DrillRecord.omit({ format: true, network: true, node: true, signer: true }).extend({
+  record: z.string().nullable(),
+  unrecorded: z.string().optional(),
+  execution: z.string().optional(),
+});
+
+export const toDrillJson = ({ result, record, unrecorded, execution }: DrillReport): Json<typeof DrillJson> => ({
+  set: result.set,
+  manifest: result.manifest,
+  outcome: result.outcome,
+  steps: result.steps,
+  rtoMilliseconds: result.rtoMilliseconds,
+  startedAt: result.startedAt,
+  endedAt: result.endedAt,
+  record,
+  ...(unrecorded && { unrecorded: unrecorded.reason }),
+  ...(execution !== undefined && { execution }),
+});

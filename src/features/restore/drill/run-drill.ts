@@ -1,0 +1,149 @@
+import { stat } from 'node:fs/promises';
+import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
+import type { Client } from '../../../protocols/ethereum/clients.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import { findChainSet } from '../../../vault/chain/chain-set.ts';
+import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
+import { findSet } from '../../../vault/manifests.ts';
+import { recordDrill } from '../../../vault/sets/drills.ts';
+import { holding } from '../../backup/holding.ts';
+import { openSigner } from '../../shared/config.ts';
+import type { BaseContext, VaultContext } from '../../shared/context.ts';
+import { openDecryption } from '../../shared/decryption.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { nodesFor, refuseMixed, withOwnNode } from '../plan/choose-set.ts';
+import { chainMeant, clientSettings, genesisMeant } from '../settings.ts';
+import { drillChain } from './drill-chain.ts';
+import { drillIfDeployed } from './drill-on-aws.ts';
+import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
+import { startDrillServer } from './servers.ts';
+import { resolveStartOptions, type StartRequest } from './start-options.ts';
+
+export interface DrillRequest extends StartRequest, Pick<DrillOptions, 'onStep' | 'onBytes'> {
+  /** An id, a number, a slot, or `latest`, which is the default. */
+  readonly set?: string;
+  readonly node?: string;
+  /** An age identity file, or `kms`. */
+  readonly identity?: string;
+  /** The folder for the restored data. Default: the system's folder for temporary files. */
+  readonly dir?: string;
+  /** For a chain: `client`, `binary` and `genesis` replace the config's values. */
+  readonly client?: Client;
+  readonly binary?: string;
+  readonly genesis?: string;
+}
+
+export interface DrillReport {
+  readonly result: DrillResult;
+  /** The vault key of the signed record. Null if there is none. */
+  readonly record: string | null;
+  /** Why there is no record. `kind` is present if writing it failed. */
+  readonly unrecorded?: { readonly reason: string; readonly kind?: ErrorKind };
+  /** The ARN of the workflow's execution, if the drill ran on AWS. */
+  readonly execution?: string;
+}
+
+/** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
+export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
+  const { set } = request;
+  refuseMixed(request.node, set);
+  const deployed = await drillIfDeployed(ctx, request);
+  if (deployed !== undefined) return deployed;
+  const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
+  const vault = await ctx.openVault();
+  const { node } = await withOwnNode(ctx, { ...request, ...ctx.access }, await nodesFor(vault, set));
+  const options = {
+    vault,
+    publicKeys: await ctx.readTrustedKeys(),
+    signal: ctx.signal,
+    clock: ctx.clock,
+    environment: ctx.childEnv,
+    elapsed: () => performance.now(),
+    ...(request.onStep && { onStep: request.onStep }),
+  };
+  const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
+  const chainSet = set === undefined ? undefined : await findChainSet(vault, set, node);
+  const chain = set === undefined ? await chainMeant(vault, node) : chainSet?.node;
+  const result = await (chain === undefined
+    ? runSetDrill(ctx, resolved, options)
+    : runChainDrill(ctx, { ...resolved, node: chain, seq: chainSet?.seq }, options));
+  return { result, ...(await writeRecord(ctx, result)) };
+}
+
+/** Makes the folder for restored data absolute. Rejects with `UsageError` if it is not a folder. */
+export async function resolveDrillFolder(ctx: BaseContext, dir: string): Promise<string> {
+  const path = ctx.resolvePath(dir);
+  const found = await stat(path).catch(() => undefined);
+  if (found?.isDirectory() === true) return path;
+  throw new UsageError(`${path} is not a readable folder`, 'Create it, or name another one with --dir.');
+}
+
+type CommonOptions = Pick<
+  DrillOptions,
+  'vault' | 'publicKeys' | 'signal' | 'clock' | 'environment' | 'elapsed' | 'onStep'
+>;
+
+async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: CommonOptions): Promise<DrillResult> {
+  const { vault } = options;
+  const decrypt = await openDecryption(ctx, request.identity);
+  const start = resolveStartOptions(ctx, request);
+  const { node, seq } = (await findSet(vault, request.set ?? 'latest', request.node)).manifest.value;
+  if (start !== undefined) {
+    const message = `--start starts software with the identity of ${node}: it must not reach the live network`;
+    ctx.report({ type: 'warning', message });
+  }
+  const run = () =>
+    drillSet(node, seq, {
+      ...options,
+      protocolNamed: getProtocol,
+      startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
+      ...(request.onBytes && { onBytes: request.onBytes }),
+      ...(start && { start }),
+      ...(decrypt && { decrypt }),
+    });
+  // Nothing is written to a vault that is named by its URL, not even a hold.
+  return ctx.access.vault === undefined ? holding(ctx, vault, { node, seq }, 'drill', run) : run();
+}
+
+/** Needs no hold, because retention never removes chains. */
+async function runChainDrill(
+  ctx: VaultContext,
+  request: DrillRequest & { readonly node: string; readonly seq: number | undefined },
+  options: CommonOptions,
+): Promise<DrillResult> {
+  const { node, seq, dir } = request;
+  if (request.start !== undefined) {
+    throw new UsageError(`${node} is a chain, whose drill starts its client anyway`, 'Leave out --start.');
+  }
+  const readNewest = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
+  const { client, ...settings } = await clientSettings(
+    request,
+    ctx.resolvePath('.'),
+    ctx.findConfig(),
+    node,
+    readNewest,
+  );
+  return drillChain(node, {
+    ...options,
+    client,
+    places: { ...settings, genesis: genesisMeant(settings) },
+    ...(dir !== undefined && { dir }),
+    ...(seq !== undefined && { seq }),
+  });
+}
+
+/** Signs and stores the result. A failure is returned, not thrown, so that the drill's result is not lost. */
+async function writeRecord(
+  ctx: VaultContext,
+  result: DrillResult,
+): Promise<Pick<DrillReport, 'record' | 'unrecorded'>> {
+  const config = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
+  if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
+  try {
+    return { record: await recordDrill(await ctx.openVault(), await openSigner(config), result) };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    const reason = `${error.name}: ${error.message}. ${error.remedy}`;
+    return { record: null, unrecorded: { reason, kind: error.kind } };
+  }
+}

@@ -1,0 +1,136 @@
+import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { createGuardedHttp } from '../../../io/http.ts';
+import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
+import { splitShellWords } from '../../../io/postgres/shell-words.ts';
+import { type ProgramGroup, startProgramGroup } from '../../../io/services/program-group.ts';
+import { pause } from '../../../local/timers.ts';
+import type { RunStep, StepOptions } from './steps.ts';
+
+/** How a drill starts the node's software on the restored databases. */
+export interface StartOptions {
+  /** Program and arguments. No shell reads them. */
+  readonly command: string;
+  /** Answers with 2xx when the node is healthy. If absent, the command's exit code 0 means healthy. */
+  readonly healthy?: string;
+  /** How long the node must stay healthy. */
+  readonly staySeconds: number;
+  readonly cwd: string;
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+/** The software never became healthy, which can have many reasons. */
+export const NodeNotStarted = defineError('NodeNotStarted', 'unknown', (why: string, output: string) => [
+  `the node did not become healthy: ${why}${formatLastLine(output)}`,
+  'Run the command by hand with the variables that docs/restore.md lists. The set may still be good.',
+]);
+
+/** The node was healthy, and then failed. That happens if its databases are inconsistent with each other. */
+export const NodeFellIll = defineError('NodeFellIll', 'violation', (why: string, output: string) => [
+  `the node was healthy, and then ${why}${formatLastLine(output)}`,
+  'Read its log. A node that is ahead of what it reads from fails like this: do not restore this set before you know why.',
+]);
+
+const formatLastLine = (output: string): string =>
+  output === '' ? '' : `. Its last line: ${output.split('\n').at(-1)}`;
+
+/** This step does not count toward the recovery time: the node already works. */
+export const STAY_HEALTHY_STEP = 'see it stay healthy';
+
+const POLL_SECONDS = 1;
+const START_TIMEOUT_SECONDS = 1800;
+const RESPONSE_TIMEOUT_MS = 10_000;
+
+/** Runs the steps that start the node's software and watch its health. Stops every process that it has started. */
+export async function startAndWatchNode(
+  options: StartOptions,
+  logins: ReadonlyMap<string, DatabaseLogin>,
+  runStep: RunStep,
+  { elapsed, signal = new AbortController().signal }: StepOptions,
+): Promise<void> {
+  const environment = { ...options.environment, ...toLoginVariables(logins) };
+  let group: ProgramGroup | undefined;
+  const stop = () => void group?.stop();
+  signal.addEventListener('abort', stop, { once: true });
+  try {
+    await runStep('start the node', async () => {
+      const began = elapsed();
+      group = startProgramGroup(splitShellWords(options.command), options.cwd, environment);
+      await waitUntilHealthy(group, options, signal);
+      return { value: undefined, text: `healthy after ${formatDuration(elapsed() - began)}` };
+    });
+    if (options.healthy === undefined) return;
+    await runStep(STAY_HEALTHY_STEP, async () => {
+      if (group !== undefined) await watchHealth(group, options, elapsed, signal);
+      return { value: undefined, text: `for ${options.staySeconds} s` };
+    });
+  } finally {
+    signal.removeEventListener('abort', stop);
+    await group?.stop();
+  }
+}
+
+/** `DRILL_PARTICIPANT_HOST` and so on, for each restored database. */
+function toLoginVariables(logins: ReadonlyMap<string, DatabaseLogin>): Record<string, string> {
+  const variables: Record<string, string> = {};
+  for (const [component, login] of logins) {
+    const name = component.toUpperCase().replaceAll('-', '_');
+    for (const [part, value] of Object.entries(login)) variables[`DRILL_${name}_${part.toUpperCase()}`] = value;
+  }
+  return variables;
+}
+
+async function waitUntilHealthy(group: ProgramGroup, { healthy }: StartOptions, signal: AbortSignal): Promise<void> {
+  for (let waited = 0; waited < START_TIMEOUT_SECONDS; waited += POLL_SECONDS) {
+    const ended = await pollExit(group, signal);
+    if (ended === 0 && healthy === undefined) return;
+    if (ended !== undefined) throw new NodeNotStarted(`the command ended with ${ended}`, group.getOutputTail());
+    if (healthy !== undefined && (await checkHealth(healthy, signal)) === undefined) return;
+  }
+  throw new NodeNotStarted(`not within ${START_TIMEOUT_SECONDS / 60} minutes`, group.getOutputTail());
+}
+
+async function watchHealth(
+  group: ProgramGroup,
+  { healthy = '', staySeconds }: StartOptions,
+  elapsed: StepOptions['elapsed'],
+  signal: AbortSignal,
+): Promise<void> {
+  const began = elapsed();
+  for (;;) {
+    const ended = await pollExit(group, signal);
+    const after = formatDuration(elapsed() - began);
+    if (ended !== undefined) throw new NodeFellIll(`ended with ${ended} after ${after}`, group.getOutputTail());
+    const problem = await checkHealth(healthy, signal);
+    if (problem !== undefined) throw new NodeFellIll(`was not after ${after}: ${problem}`, group.getOutputTail());
+    if (elapsed() - began >= staySeconds * 1000) return;
+  }
+}
+
+/** Waits for one poll interval, or until the program exits. Undefined if it still runs. */
+async function pollExit({ ended }: ProgramGroup, signal: AbortSignal): Promise<number | string | undefined> {
+  const waiting = new AbortController();
+  const over = pause(POLL_SECONDS, AbortSignal.any([signal, waiting.signal])).then(
+    () => undefined,
+    () => undefined,
+  );
+  const end = await Promise.race([ended, over]);
+  waiting.abort();
+  signal.throwIfAborted();
+  return end;
+}
+
+/** Why the node is not healthy; undefined if it is. */
+async function checkHealth(url: string, signal: AbortSignal): Promise<string | undefined> {
+  try {
+    const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: RESPONSE_TIMEOUT_MS });
+    const { status } = await http(url, { signal });
+    return status >= 200 && status < 300 ? undefined : `${url} answers with ${status}`;
+  } catch (error) {
+    signal.throwIfAborted();
+    if (error instanceof LedgerholdError) return error.message;
+    throw error;
+  }
+}
+
+const formatDuration = (milliseconds: number): string =>
+  milliseconds < 120_000 ? `${Math.round(milliseconds / 1000)} s` : `${(milliseconds / 60_000).toFixed(1)} minutes`;

@@ -1,0 +1,76 @@
+import * as z from 'zod';
+import { BlockRef } from '../../core/chain/chain.ts';
+import { DeliveryTotals } from '../../core/members/delivery.ts';
+import { Sha256 } from '../../core/names.ts';
+import { Comparison } from '../../core/sets/positions.ts';
+import type { Json } from '../shared/json.ts';
+import { FindingJson, VerifyStatusJson } from './finding-json.ts';
+import type { VerifyResult } from './verify-backups.ts';
+
+const Head = z.object({ node: z.string(), seq: z.int(), sha256: Sha256 });
+const Limit = z.object({ code: z.string(), text: z.string() });
+
+const SetJson = z.object({
+  set: z.string(),
+  slot: z.string().optional(),
+  sealedAt: z.string().optional(),
+  status: VerifyStatusJson,
+  expired: z.boolean(),
+  comparisons: z.array(Comparison),
+  findings: z.array(FindingJson),
+  bytes: z.int(),
+});
+
+const ChainJson = z.object({
+  node: z.string(),
+  status: VerifyStatusJson,
+  files: z.int(),
+  orphaned: z.int(),
+  head: BlockRef.nullable(),
+  filesSkipped: z.int(),
+  bytes: z.int(),
+  findings: z.array(FindingJson),
+});
+
+const MemberJson = z.object({
+  member: z.string(),
+  status: VerifyStatusJson,
+  receipts: z.int(),
+  proofs: z.int(),
+  totals: DeliveryTotals.nullable(),
+  head: Head.omit({ node: true }).nullable(),
+  findings: z.array(FindingJson),
+});
+
+export const VerifyJson = z.object({
+  vault: z.string(),
+  status: VerifyStatusJson,
+  heads: z.array(Head),
+  sets: z.array(SetJson),
+  chains: z.array(ChainJson),
+  members: z.array(MemberJson),
+  findings: z.array(FindingJson),
+  claimed: z.array(Limit),
+  skipped: z.array(Limit),
+  checkpoint: z.object({ at: z.string(), objects: z.int() }).nullable(),
+  compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
+  remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
+});
+
+export function toVerifyJson({ vault, report, compared, remembered }: VerifyResult): Json<typeof VerifyJson> {
+  const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
+  return {
+    vault,
+    status,
+    heads,
+    sets,
+    chains,
+    members,
+    findings,
+    claimed,
+    skipped,
+    checkpoint,
+    ...(compared.length > 0 && { compared }),
+    ...(remembered && { remembered }),
+  };
+}

@@ -1,0 +1,21 @@
+import { type HashRule } from '../../protocols/ethereum/blocks/hash-rules.ts';
+import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
+
+export type BlockTotals = Pick<ChainFileReport, 'blocks' | 'transactions' | 'bytes' | 'unchecked' | 'rules'>;
+
+export function sumReports(reports: readonly ChainFileReport[]): BlockTotals {
+  const sum = (field: Exclude<keyof BlockTotals, 'rules'>) => reports.reduce((total, each) => total + each[field], 0);
+  const rules: Partial<Record<HashRule, number>> = {};
+  for (const report of reports) {
+    for (const [rule, blocks] of Object.entries(report.rules) as [HashRule, number][]) {
+      rules[rule] = (rules[rule] ?? 0) + blocks;
+    }
+  }
+  return {
+    blocks: sum('blocks'),
+    transactions: sum('transactions'),
+    bytes: sum('bytes'),
+    unchecked: sum('unchecked'),
+    rules,
+  };
+}

@@ -1,0 +1,140 @@
+import { isChainNode } from '../../config/order.ts';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { ChainProblem } from '../../protocols/ethereum/report.ts';
+import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
+import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
+import { verifySeals } from '../../protocols/ethereum/seals/verify-seals.ts';
+import { openChainFile } from '../../vault/chain/file.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { describeCommittedRanges } from './committed-ranges.ts';
+import { type Genesis, readNodeConsensus, verifyGenesis } from './genesis.ts';
+import { getFileKey, toBlockFinding, type VerifiedRecord, verifyRecordFiles } from './record-files.ts';
+import type { TrackFiles } from './threads.ts';
+
+/**
+ * Creates a function that verifies every block of a chain's files against their records. If `geneses` or the config
+ * has the chain's genesis, it also checks who committed the blocks.
+ */
+export function createChainVerifier(
+  ctx: VaultContext,
+  vault: Vault,
+  geneses: ReadonlyMap<string, Genesis> = new Map(),
+  trackFiles?: TrackFiles,
+): (records: readonly ChainRecord[]) => Promise<Finding[]> {
+  // Cached, so that an invalid config gives one warning for all chains.
+  let cached: { readonly config: LoadedConfig | undefined } | undefined;
+  return async (records) => {
+    const canonical = dropOrphanedRecords(records);
+    const [first] = canonical;
+    if (first === undefined) return [];
+    const { consensus, findings: genesisFindings } = await findConsensus(vault, first, async (blocks) => {
+      const genesis = geneses.get(first.node);
+      if (genesis !== undefined) return await verifyGenesis(genesis, blocks);
+      cached ??= { config: findConfigOrWarn(ctx) };
+      return await readConfiguredConsensus(cached.config, first, blocks);
+    });
+    const verified = await verifyRecordFiles(ctx, records, { vault, consensus, trackFiles });
+    const findings = [...genesisFindings, ...verified.flatMap((each) => each.findings)];
+    // The seals of invalid blocks mean nothing.
+    if (consensus === undefined || findings.length > 0) return findings;
+    const included = new Set(canonical);
+    const sealed = verified.filter(({ record }) => included.has(record));
+    const sealFindings = checkSeals(first.node, sealed, consensus);
+    // If only the newest files were read, the validators may depend on earlier ones.
+    return first.start.number === 0 ? sealFindings : sealFindings.map(downgradeUnknownToNote);
+  };
+}
+
+/** Drops the records whose block numbers a later record covers again, as after a reorganisation. */
+function dropOrphanedRecords(records: readonly ChainRecord[]): ChainRecord[] {
+  const canonical: ChainRecord[] = [];
+  for (const record of records) {
+    while ((canonical.at(-1)?.end.number ?? -1) >= record.start.number) canonical.pop();
+    canonical.push(record);
+  }
+  return canonical;
+}
+
+const downgradeUnknownToNote = (finding: Finding): Finding =>
+  finding.level === 'unknown'
+    ? { ...finding, level: 'note', text: `${finding.text}; \`verify --all\` reads those too` }
+    : finding;
+
+/** A vault that is named by its URL needs no config, so an invalid config only gives a warning. */
+function findConfigOrWarn(ctx: VaultContext): LoadedConfig | undefined {
+  try {
+    return ctx.findConfig();
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    ctx.report({ type: 'warning', message: `the validators’ seals are not checked: ${error.message}` });
+    return undefined;
+  }
+}
+
+interface ConsensusLookup {
+  /** Absent if the chain's genesis is unknown or unusable. */
+  readonly consensus?: Consensus;
+  /** Why the genesis cannot be used, such as that it belongs to another chain. */
+  readonly findings: readonly Finding[];
+}
+
+type Blocks = AsyncIterable<Uint8Array>;
+
+async function readConfiguredConsensus(
+  source: LoadedConfig | undefined,
+  record: ChainRecord,
+  blocks: Blocks,
+): Promise<Consensus | undefined> {
+  const node = source?.config.nodes.find(({ name }) => name === record.node);
+  if (source?.config.network !== record.network || node === undefined || !isChainNode(node)) return undefined;
+  return await readNodeConsensus(source, node, blocks);
+}
+
+/** Calls `read` with the blocks from block 0 on, and turns its errors into findings. */
+async function findConsensus(
+  vault: Vault,
+  record: ChainRecord,
+  read: (blocks: Blocks) => Promise<Consensus | undefined>,
+): Promise<ConsensusLookup> {
+  // If only the newest files are read, block 0 is not among them.
+  const blocks = record.start.number === 0 ? openChainFile(vault, record.node, record.file).blocks : streamNothing();
+  try {
+    const consensus = await read(blocks);
+    return { findings: [], ...(consensus && { consensus }) };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    const about = getFileKey(record);
+    const text = `the validators’ seals are not checked: ${error.message}`;
+    return {
+      findings: [
+        error instanceof OtherGenesis
+          ? createViolation('BLOCKS_WRONG', about, `${about}: ${error.message}`)
+          : { level: 'unknown', code: 'BLOCKS_UNKNOWN', about, text: `${record.node}: ${text}` },
+      ],
+    };
+  }
+}
+
+async function* streamNothing(): AsyncGenerator<Uint8Array, void> {}
+
+/** Returns the problems of the seals, then notes about who committed the blocks. */
+function checkSeals(node: string, files: readonly VerifiedRecord[], consensus: Consensus): Finding[] {
+  const unchecked = files.map(({ record, seals }) => ({
+    record,
+    seals,
+    problems: [] as ChainProblem[],
+    moreProblems: 0,
+  }));
+  const { reports, ranges } = verifySeals(unchecked, consensus, true);
+  const findings = reports.flatMap(({ record, problems }) =>
+    problems.map((problem) => toBlockFinding(record, toSealError(problem))),
+  );
+  const notes = describeCommittedRanges(ranges).map(
+    (line): Finding => ({ level: 'note', code: 'BLOCKS_COMMITTED', about: node, text: `${node}: ${line.trim()}` }),
+  );
+  return [...findings, ...notes];
+}

@@ -1,0 +1,163 @@
+import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { Instant, type NetworkName } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import {
+  buildSeenRecord,
+  compareManifestLogs,
+  type ManifestLog,
+  mergeSeenRecords,
+  type Seen,
+  verifyNoFork,
+  verifyNoRollbackOrFork,
+} from '../../core/seen.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readSeen, updateSeen } from '../../local/seen-file.ts';
+import { readOtherHistories } from '../../vault/chain/other-history.ts';
+import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
+import { loadTrustedKeys, type Trust } from '../../vault/trust.ts';
+import { type VerifyReport, withFindings } from '../../vault/verify/verify.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { openVault, parseVaultLocation } from '../shared/vaults.ts';
+
+export interface ComparisonRequest {
+  /** A file with the manifests of the last verification. It shows removed ones, and is updated after a success. */
+  readonly remember?: string;
+  /** OtherCopy members' vaults, or their `remember` files. A difference from them is a fork. */
+  readonly compare?: readonly string[];
+}
+
+export interface ComparisonSummary {
+  /** For each other copy, the newest manifest that it has of each chain. */
+  readonly compared: readonly { readonly with: string; readonly chains: VerifyReport['heads'] }[];
+  readonly remembered?: { readonly file: string; readonly written: boolean };
+}
+
+/** What a vault is compared with: its state at the last verification, and other copies. */
+export interface Baselines {
+  /** The absolute path of `remember`. */
+  readonly file: string | undefined;
+  readonly seen: Seen | undefined;
+  readonly copies: readonly OtherCopy[];
+}
+
+interface Target {
+  readonly vault: Vault;
+  readonly publicKeys: readonly string[];
+  /** If only some sets are verified, there is no history to compare. */
+  readonly hasNamedSets: boolean;
+}
+
+/** Another copy of the same histories. */
+interface OtherCopy {
+  readonly where: string;
+  readonly trails: readonly ManifestLog[];
+  /** Why a part is not compared. */
+  readonly findings: readonly Finding[];
+}
+
+/** Call this before the verification, which may take hours, so that a wrong path is reported at once. */
+export async function readBaselines(
+  ctx: BaseContext,
+  { remember, compare = [] }: ComparisonRequest,
+  target: Target,
+): Promise<Baselines> {
+  if (target.hasNamedSets && (remember !== undefined || compare.length > 0)) {
+    throw new UsageError('--remember and --compare do not work with named sets', 'Leave out the sets.');
+  }
+  const file = remember === undefined ? undefined : ctx.resolvePath(remember);
+  const seen = file === undefined ? undefined : await readSavedState(file);
+  return { file, seen, copies: compare.length === 0 ? [] : await readOtherCopies(ctx, compare, target) };
+}
+
+/** Compares a verified vault with the baselines, and remembers its state if nothing is wrong. */
+export async function compareVault(
+  ctx: BaseContext,
+  { file, seen, copies }: Baselines,
+  report: VerifyReport,
+): Promise<ComparisonSummary & { readonly findings: readonly Finding[] }> {
+  const findings = [
+    ...(seen === undefined ? [] : verifyNoRollbackOrFork(seen, report.network, report.trails)),
+    ...copies.flatMap((copy) => [...copy.findings, ...compareManifestLogs(copy.where, copy.trails, report.trails)]),
+  ];
+  const compared = copies.map(({ where, trails }) => ({
+    with: where,
+    chains: trails.flatMap(({ node, seals }) => seals.slice(-1).map((head) => ({ node, ...head }))),
+  }));
+  if (file === undefined) return { findings, compared };
+  const combined = withFindings(report, findings);
+  const conflicts = await saveState(ctx, file, combined);
+  const written = combined.status === 'proven' && conflicts.length === 0;
+  return { findings: [...findings, ...conflicts], compared, remembered: { file, written } };
+}
+
+async function readSavedState(file: string): Promise<Seen | undefined> {
+  const folder = await stat(dirname(file)).catch(() => undefined);
+  if (folder?.isDirectory() !== true) {
+    throw new UsageError(`${dirname(file)} is not a folder`, 'Name a file in an existing folder.');
+  }
+  return readSeen(file);
+}
+
+/** Saves only a verified state. If a concurrent run has saved a conflicting one, resolves to the differences. */
+async function saveState(
+  { clock }: BaseContext,
+  file: string,
+  { status, network, trails }: VerifyReport,
+): Promise<Finding[]> {
+  if (status !== 'proven' || network === undefined) return [];
+  const now = buildSeenRecord(network, trails, Instant.parse(clock.now().toISOString()));
+  let conflicts: Finding[] = [];
+  await updateSeen(file, (current) => {
+    conflicts = current === undefined ? [] : verifyNoFork(current, network, trails);
+    return conflicts.length > 0 ? undefined : mergeSeenRecords(current, now);
+  });
+  return conflicts;
+}
+
+async function readOtherCopies(
+  ctx: BaseContext,
+  addresses: readonly string[],
+  { vault, publicKeys }: Target,
+): Promise<OtherCopy[]> {
+  const network = (await readOrAddFinding([], FORMAT_KEY, () => readVaultFormat(vault)))?.network;
+  const trust = await loadTrustedKeys(vault, publicKeys);
+  const others: OtherCopy[] = [];
+  for (const address of new Set(addresses)) {
+    const other = await readOtherCopy(ctx, address, { network, trust });
+    if (other.trails.length + other.findings.length === 0) {
+      const remedy = 'Name it like a `--vault`: the folder or prefix that contains `chain/`.';
+      throw new UsageError(`${address} has no history to compare`, remedy);
+    }
+    others.push(other);
+  }
+  return others;
+}
+
+async function readOtherCopy(
+  ctx: BaseContext,
+  address: string,
+  { network, trust }: { readonly network: NetworkName | undefined; readonly trust: Trust },
+): Promise<OtherCopy> {
+  const location = parseVaultLocation(address, ctx.resolvePath('.'));
+  const stats = location.folder === undefined ? undefined : await stat(location.folder).catch(() => undefined);
+  if (location.folder !== undefined && stats === undefined) {
+    throw new UsageError(
+      `${address} cannot be read`,
+      'Give a vault, or a file that `ledgerhold verify --remember` wrote.',
+    );
+  }
+  if (location.folder === undefined || stats?.isDirectory() === true) {
+    const vault = await openVault(location, (path) => path);
+    return { where: vault.url, ...(await readOtherHistories(vault, { network, trust, signal: ctx.signal })) };
+  }
+  const seen = await readSeen(location.folder);
+  if (seen !== undefined && network !== undefined && seen.network !== network) {
+    const text = `${address} is about network ${seen.network}, but the vault belongs to ${network}`;
+    throw new ForeignVault(text, 'Use a file of the same network.');
+  }
+  return { where: address, trails: (seen?.chains ?? []).filter(({ kind }) => kind === 'chain'), findings: [] };
+}

@@ -1,0 +1,112 @@
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { createViolation, type Finding } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import { decompressStream } from '../../io/compression/decompress.ts';
+import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { type ExpectedRange, verifyRange, verifyRangeFile } from '../../protocols/ethereum/export-range.ts';
+import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
+import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
+import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
+import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
+import { getChainFileKey } from '../../vault/layout.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { type TrackFiles, verifyFilesInThreads } from './threads.ts';
+
+export interface VerifiedRecord {
+  readonly record: ChainRecord;
+  readonly findings: readonly Finding[];
+  /** Empty without a consensus. */
+  readonly seals: readonly SealSpan[];
+}
+
+interface RecordFilesOptions {
+  readonly vault: Vault;
+  readonly consensus: Consensus | undefined;
+  readonly trackFiles: TrackFiles | undefined;
+}
+
+/** Verifies the blocks in each record's file, and compares them with the record. Uses threads for a folder vault. */
+export const verifyRecordFiles = (
+  ctx: BaseContext,
+  records: readonly ChainRecord[],
+  options: RecordFilesOptions,
+): Promise<VerifiedRecord[]> =>
+  (options.vault.url.startsWith('file:') ? verifyLocalFiles : verifyStreamedFiles)(ctx, records, options);
+
+export const getFileKey = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
+
+/** Turns an error about a file's blocks into a finding. Throws any other error. */
+export function toBlockFinding(record: ChainRecord, error: unknown): Finding {
+  if (!(error instanceof LedgerholdError)) throw error;
+  const about = getFileKey(record);
+  const text = `${about}: ${error.message}`;
+  if (error.kind === 'violation') return createViolation('BLOCKS_WRONG', about, text);
+  if (error.kind === 'unknown') return { level: 'unknown', code: 'BLOCKS_UNKNOWN', about, text };
+  throw error;
+}
+
+const getExpectedRange = ({ start, end }: ChainRecord): ExpectedRange => ({
+  start: start.number,
+  end: end.number,
+  parentHash: start.parentHash,
+  endHash: end.hash,
+});
+
+async function verifyLocalFiles(
+  ctx: BaseContext,
+  records: readonly ChainRecord[],
+  { vault, consensus, trackFiles }: RecordFilesOptions,
+): Promise<VerifiedRecord[]> {
+  const folder = fileURLToPath(vault.url);
+  const files = records.map((record) => join(folder, ...getFileKey(record).split('/')));
+  const reports = await verifyFilesInThreads(ctx, files, { rule: 'auto', ...(consensus && { consensus }) }, trackFiles);
+  return records.flatMap((record, at) => {
+    const report = reports[at];
+    if (report === undefined) return [];
+    const findings = [...checkCompression(record, report), ...checkRange(record, report)];
+    return [{ record, findings, seals: report.seals ?? [] }];
+  });
+}
+
+/** A thread detects a file's compression by itself, so the record's claim needs a check of its own. */
+function checkCompression(record: ChainRecord, { compression, problems }: ChainFileReport): Finding[] {
+  const recorded = record.file.compression;
+  if (compression === recorded || problems.length > 0) return [];
+  const key = getFileKey(record);
+  return [createViolation('BLOCKS_WRONG', key, `${key}: its compression is ${compression}, not ${recorded}`)];
+}
+
+function checkRange(record: ChainRecord, report: ChainFileReport): Finding[] {
+  try {
+    return verifyRecordAgainstBlocks(record, verifyRange(report, getExpectedRange(record), report.bytes));
+  } catch (error) {
+    return [toBlockFinding(record, error)];
+  }
+}
+
+async function verifyStreamedFiles(
+  ctx: BaseContext,
+  records: readonly ChainRecord[],
+  { vault, consensus }: RecordFilesOptions,
+): Promise<VerifiedRecord[]> {
+  const keccak = await createKeccak256();
+  const createSealReader =
+    consensus &&
+    (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
+  const verified: VerifiedRecord[] = [];
+  for (const record of records) {
+    ctx.signal.throwIfAborted();
+    const reader = createSealReader?.();
+    // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
+    const blocks = decompressStream(vault.read(getFileKey(record)), record.file.compression);
+    const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.block)
+      .then((range) => verifyRecordAgainstBlocks(record, range))
+      .catch((error: unknown) => [toBlockFinding(record, error)]);
+    verified.push({ record, findings, seals: reader?.spans() ?? [] });
+    ctx.report({ type: 'progress', message: `${record.file.name}: blocks verified` });
+  }
+  return verified;
+}

@@ -1,0 +1,31 @@
+import { isChainNode } from '../../config/order.ts';
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readManifest } from '../../vault/manifests.ts';
+import type { VerifyReport } from '../../vault/verify/verify.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
+import { upgradeSinceSet } from '../backup/synchronizer.ts';
+import type { VaultContext } from '../shared/context.ts';
+
+/** Lists the network upgrades since each node's newest set, as notes. They do not change the verdict. */
+export async function listUpgradeNotes(
+  ctx: VaultContext,
+  vault: Vault,
+  heads: VerifyReport['heads'],
+): Promise<Finding[]> {
+  // A vault that is named by its URL may belong to another network than the config.
+  const nodes = ctx.access.vault === undefined ? ctx.findConfig()?.config.nodes : undefined;
+  const notes: Finding[] = [];
+  for (const node of nodes ?? []) {
+    const seq = heads.find((each) => each.node === node.name)?.seq;
+    if (seq === undefined || isChainNode(node)) continue;
+    // An unreadable manifest is a finding already.
+    const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));
+    const upgrade = manifest && (await upgradeSinceSet(node, manifest.value, ctx.signal));
+    if (upgrade === undefined) continue;
+    const set = formatSetId(node.name, seq);
+    notes.push({ level: 'note', code: 'SYNCHRONIZER_UPGRADED', about: set, text: `${set}: ${upgrade}` });
+  }
+  return notes;
+}

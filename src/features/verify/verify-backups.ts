@@ -1,0 +1,109 @@
+import type { Vault } from '../../core/vault.ts';
+import { getProtocol } from '../../protocols/registry.ts';
+import { findSet, listVaultNodes } from '../../vault/manifests.ts';
+import { verifySinceCheckpoint } from '../../vault/verify/checkpoint.ts';
+import { verifySetContents } from '../../vault/verify/deep.ts';
+import { type VerifyOptions, type VerifyReport, verifyVault, withFindings } from '../../vault/verify/verify.ts';
+import type { BaseContext, VaultContext } from '../shared/context.ts';
+import { openDecryption } from '../shared/decryption.ts';
+import { createChainVerifier } from './chain-verifier.ts';
+import { openCheckpoints } from './checkpoints.ts';
+import { type ComparisonRequest, type ComparisonSummary, compareVault, readBaselines } from './comparison.ts';
+import { readGenesisFiles } from './genesis.ts';
+import type { TrackFiles } from './threads.ts';
+import { listUpgradeNotes } from './upgrade-notes.ts';
+import { createVolumeVerifier } from './volume-snapshots.ts';
+
+/**
+ * How much is read.
+ * - `structure`: documents and sizes, but no artifacts or chain files
+ * - `without-chain-files`: every byte except those of chain files, for a member that receives none
+ * - `bytes`: every byte
+ * - `deep`: also opens each artifact, and reads its positions again
+ */
+export type VerifyMode = 'structure' | 'without-chain-files' | 'bytes' | 'deep';
+
+export interface VerifyRequest extends ComparisonRequest {
+  /** `newest`: the newest set of each node. A list has ids, numbers, slots or `latest`. */
+  readonly sets: 'newest' | 'all' | readonly string[];
+  readonly mode: VerifyMode;
+  /** Genesis files for checking the validators' seals: `CHAIN=FILE`, or `FILE` if the vault has one chain. */
+  readonly genesis?: readonly string[];
+  /** An age identity file, or `kms`. */
+  readonly identity?: string;
+  /** The SHA-256 of a manifest that must exist. */
+  readonly expectHead?: string;
+  /** False: also reads what an earlier checkpoint covers. */
+  readonly checkpoint?: boolean;
+  readonly trackFiles?: TrackFiles;
+}
+
+export interface VerifyResult extends ComparisonSummary {
+  /** The vault's URL. */
+  readonly vault: string;
+  readonly mode: VerifyMode;
+  readonly report: VerifyReport;
+}
+
+/** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
+export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
+  const { sets, mode, genesis, expectHead } = request;
+  const hasNamedSets = typeof sets !== 'string';
+  const vault = await ctx.openVault();
+  const publicKeys = await ctx.readTrustedKeys();
+  const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultNodes(vault, 'chain')));
+  const baselines = await readBaselines(ctx, request, { vault, publicKeys, hasNamedSets });
+  const decrypt = await openDecryption(ctx, request.identity);
+  const common = { vault, protocolNamed: getProtocol, signal: ctx.signal, onBytes: createByteReporter(ctx) };
+  const options: VerifyOptions = {
+    ...common,
+    publicKeys,
+    ...(await selectSets(vault, sets)),
+    depth: mode === 'structure' ? 'structure' : 'bytes',
+    chainFiles: mode !== 'without-chain-files',
+    ...(mode === 'deep' && { deep: createSetVerifier(ctx, { ...common, ...(decrypt && { decrypt }) }) }),
+    ...(mode !== 'structure' && { deepChain: createChainVerifier(ctx, vault, geneses, request.trackFiles) }),
+    ...(expectHead !== undefined && { expectHead }),
+  };
+  const resume = sets === 'newest' && mode !== 'deep' && request.checkpoint !== false;
+  const canCheckpoint = !hasNamedSets && mode !== 'without-chain-files';
+  const checkpoints = canCheckpoint ? await openCheckpoints(ctx, vault, { resume }) : undefined;
+  const verified = await (checkpoints ? verifySinceCheckpoint(options, checkpoints) : verifyVault(options));
+  const { findings, ...summary } = await compareVault(ctx, baselines, verified);
+  const report = withFindings(verified, [...findings, ...(await listUpgradeNotes(ctx, vault, verified.heads))]);
+  return { vault: vault.url, mode, report, ...summary };
+}
+
+async function selectSets(vault: Vault, sets: VerifyRequest['sets']): Promise<Pick<VerifyOptions, 'sets' | 'newest'>> {
+  if (sets === 'all') return {};
+  if (sets === 'newest') return { newest: true };
+  const ids: string[] = [];
+  for (const name of sets) ids.push((await findSet(vault, name)).id);
+  return { sets: ids };
+}
+
+/** Opens a set's artifacts, and checks that its volume snapshots still exist. */
+function createSetVerifier(
+  ctx: VaultContext,
+  options: Parameters<typeof verifySetContents>[2],
+): NonNullable<VerifyOptions['deep']> {
+  const verifyVolumes = createVolumeVerifier(ctx);
+  return async (verification, manifest) => {
+    const { findings, bytes } = await verifySetContents(verification, manifest, options);
+    return { findings: [...findings, ...(await verifyVolumes(manifest.value))], bytes };
+  };
+}
+
+const GIB = 2 ** 30;
+
+/** Reports a line of progress after each GiB. */
+function createByteReporter({ report }: BaseContext): (count: number, about: string) => void {
+  let bytes = 0;
+  let reported = 0;
+  return (count, about) => {
+    bytes += count;
+    if (bytes - reported < GIB) return;
+    reported = bytes;
+    report({ type: 'progress', message: `read ${(bytes / GIB).toFixed(0)} GiB, now ${about}` });
+  };
+}

@@ -1,0 +1,47 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { SigningKeyJson, toSigningKeyJson } from '../../../src/features/keys/json.ts';
+import { getNextKeyFileName, rotateSigningKey } from '../../../src/features/keys/rotate-signing-key.ts';
+import { loadTrustedKeys } from '../../../src/vault/trust.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { newKeys } from '../../support/sets/toy-sets.ts';
+
+const CONFIG = `network: toy-net
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - { name: toy-1, protocol: canton, components: { participant: { postgres: { url: { env: URL } } } } }
+`;
+
+const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-signing-key-'));
+afterAll(() => rm(cwd, { recursive: true }));
+
+test('after a rotation each of the two public keys makes the other trusted, and a repeat changes nothing', async () => {
+  const current = newKeys();
+  await writeFile(join(cwd, 'signing-key.pem'), current.privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
+  const ctx = await loadTestContext({ cwd });
+
+  const result = await rotateSigningKey(ctx, { keyFile: 'next.pem' });
+
+  expect(result).toMatchObject({ from: await current.signer.fingerprint(), signing: 'keyFile: "next.pem"' });
+  assertMatchesSchema(SigningKeyJson, toSigningKeyJson(result));
+  for (const key of [current.publicKey, await readFile(result.publicKey, 'utf8')]) {
+    const trusted = await loadTrustedKeys(await ctx.openVault(), [key]);
+    expect([...trusted.keys()].sort()).toEqual([result.from, result.to].sort());
+  }
+  expect(await rotateSigningKey(ctx, { keyFile: 'next.pem' })).toEqual(result);
+});
+
+test.each([
+  ['signing-key.pem', 'signing-key-2.pem'],
+  ['/etc/keys-1/signing-key-9.pem', '/etc/keys-1/signing-key-10.pem'],
+  ['./key', './key-2'],
+  ['./a.b/key', './a.b/key-2'],
+])('the key after %s is called %s', (name, next) => {
+  expect(getNextKeyFileName(name)).toBe(next);
+});

@@ -1,0 +1,45 @@
+import { expect, test } from '@jest/globals';
+import { beginRotation } from '../../../src/features/keys/begin.ts';
+import {
+  RotationBeginJson,
+  RotationStatusJson,
+  toRotationBeginJson,
+  toRotationStatusJson,
+} from '../../../src/features/keys/json.ts';
+import { readRotationStatus } from '../../../src/features/keys/status.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { worldOnAws } from '../../support/cli/on-aws.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { backupToy } from '../../support/sets/toy-sets.ts';
+
+const key = `1220${'5a'.repeat(32)}`;
+
+test('a key that cannot be read from here blocks the revocation, at the beginning and later', async () => {
+  await using deployment = await worldOnAws();
+  const ctx = await loadTestContext({ cwd: deployment.cwd });
+  const before = await readRotationStatus(ctx, {});
+  expect(before).toEqual({ node: 'toy-1', check: undefined });
+  assertMatchesSchema(RotationStatusJson, toRotationStatusJson(before));
+
+  const begun = await beginRotation(ctx, {
+    key,
+    runBackup: async ({ slot, reason }) => void (await backupToy(deployment.world, slot, { reason })),
+  });
+
+  expect(begun).toMatchObject({ key, check: { set: { value: { seq: 1, reason: 'pre-revoke' } } } });
+  expect(begun.check.blockers[0]).toMatchObject({ kind: 'unknown', what: expect.stringContaining('the keys of app') });
+  assertMatchesSchema(RotationBeginJson, toRotationBeginJson(begun));
+  const after = await readRotationStatus(ctx, {});
+  expect(after.check?.blockers).toEqual(begun.check.blockers);
+  assertMatchesSchema(RotationStatusJson, toRotationStatusJson(after));
+});
+
+test('a failed backup warns against revoking the old key', async () => {
+  await using deployment = await worldOnAws();
+  const events: ProgressEvent[] = [];
+  const ctx = await loadTestContext({ cwd: deployment.cwd, events });
+  const failure = new Error('the database is down');
+  await expect(beginRotation(ctx, { key, runBackup: () => Promise.reject(failure) })).rejects.toBe(failure);
+  expect(events).toEqual([{ type: 'warning', message: expect.stringContaining('DO NOT REVOKE') }]);
+});

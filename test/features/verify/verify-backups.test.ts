@@ -1,0 +1,46 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import type { VaultContext } from '../../../src/features/shared/context.ts';
+import { toVerifyJson, VerifyJson } from '../../../src/features/verify/backups-json.ts';
+import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
+import { createTestVaultContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+
+let cwd: string;
+let ctx: VaultContext;
+let chainFile: string;
+
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-'));
+  const world = await historyWorld(4);
+  await world.run('one');
+  const vault = createFolderVault(join(cwd, 'vault'));
+  for (const [key, bytes] of world.vault.objects) await vault.putOnce(key, bytes);
+  chainFile = [...world.vault.objects.keys()].find((key) => key.endsWith('.rlp')) ?? '';
+  ctx = createTestVaultContext({ cwd }, { vault: 'vault', publicKey: [world.keys.publicKey] });
+});
+afterEach(() => rm(cwd, { recursive: true }));
+
+test('a vault is verified with only its public key, compared with a copy, and remembered', async () => {
+  const result = await verifyBackups(ctx, { sets: 'all', mode: 'bytes', remember: 'seen.json', compare: ['vault'] });
+
+  expect(result).toMatchObject({
+    report: { status: 'proven', chains: [{ node: CHAIN_NODE, files: 1, head: { number: 3 } }] },
+    compared: [{ with: result.vault, chains: [{ node: CHAIN_NODE, seq: 1 }] }],
+    remembered: { file: join(cwd, 'seen.json'), written: true },
+  });
+  assertMatchesSchema(VerifyJson, toVerifyJson(result));
+});
+
+test('a damaged vault is a result, not an error, and is not remembered', async () => {
+  await writeFile(join(cwd, 'vault', chainFile), 'damaged');
+
+  const result = await verifyBackups(ctx, { sets: 'newest', mode: 'structure', remember: 'seen.json' });
+
+  expect(result).toMatchObject({ report: { status: 'violated' }, remembered: { written: false } });
+  assertMatchesSchema(VerifyJson, toVerifyJson(result));
+});

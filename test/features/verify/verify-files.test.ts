@@ -1,0 +1,50 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { ChainFilesJson, toChainFilesJson } from '../../../src/features/verify/chain-files-json.ts';
+import { DumpsJson, toDumpsJson } from '../../../src/features/verify/dumps-json.ts';
+import { verifyChainFiles } from '../../../src/features/verify/verify-chain-files.ts';
+import { verifyDumps } from '../../../src/features/verify/verify-dumps.ts';
+import { toyChain } from '../../support/chain/writer.ts';
+import { createTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { plainDump } from '../../support/sets/canton-dumps.ts';
+import { appFacts, ledgerFacts, offsetText } from '../../support/sets/canton-facts.ts';
+
+const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-files-'));
+afterAll(() => rm(cwd, { recursive: true }));
+const ctx = createTestContext({ cwd });
+
+test('chain files are sorted into one history, and a gap is a problem of the file after it', async () => {
+  const { blocks } = await toyChain(Array.from({ length: 6 }, () => ({})));
+  await writeFile(join(cwd, 'early.rlp'), Buffer.concat(blocks.slice(0, 2)));
+  await writeFile(join(cwd, 'late.rlp'), Buffer.concat(blocks.slice(3)));
+
+  const result = await verifyChainFiles(ctx, { files: ['late.rlp', 'early.rlp'] });
+
+  expect(result).toMatchObject({
+    status: 'violated',
+    totals: { blocks: 5 },
+    files: [
+      { file: 'early.rlp', status: 'proven', last: { number: 1 } },
+      { file: 'late.rlp', status: 'violated', first: { number: 3 } },
+    ],
+  });
+  assertMatchesSchema(ChainFilesJson, toChainFilesJson(result));
+});
+
+test.each([
+  [223n, 'proven', []],
+  [225n, 'violated', ['POSITIONS_VIOLATED']],
+])('an app at offset %d with a participant at 224 is %s', async (offset, status, codes) => {
+  await writeFile(join(cwd, 'app'), plainDump(appFacts(['0', offsetText(offset)])));
+  await writeFile(join(cwd, 'participant'), plainDump(ledgerFacts('224')));
+
+  const result = await verifyDumps(ctx, { files: ['app', 'participant'] });
+
+  expect(result.status).toBe(status);
+  expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);
+  expect(result.findings.map(({ code }) => code)).toEqual(codes);
+  assertMatchesSchema(DumpsJson, toDumpsJson(result));
+});
