@@ -26,7 +26,8 @@ const ChainJson = z.object({
   status: VerifyStatusJson,
   files: z.int(),
   orphaned: z.int(),
-  head: BlockRef.nullable(),
+  /** Has no `parentHash` if it comes from a checkpoint. */
+  head: BlockRef.extend({ parentHash: z.string().optional() }).nullable(),
   filesSkipped: z.int(),
   bytes: z.int(),
   findings: z.array(FindingJson),

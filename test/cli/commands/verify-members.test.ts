@@ -37,9 +37,9 @@ describe('verify of a vault with members', () => {
 
   test.each(['of the newest', '--quick', '--all'])('tells a line of each, and how many are proven: %s', async (how) => {
     const { exit, stdout } = await prove(...(how.startsWith('--') ? [how] : []));
-    expect(stdout).toMatch(/^proven {4}member bank-a {2}1 receipts, 12 objects there, 1 proofs$/m);
-    expect(stdout).toMatch(/^proven {4}member bank-b {2}1 receipts, 12 objects there, 0 proofs$/m);
-    expect(stdout).toContain('1 of 1 chains, 2 of 2 members in');
+    expect(stdout).toMatch(/^proven {4}member bank-a {2}1 receipt, 12 objects there, 1 proof$/m);
+    expect(stdout).toMatch(/^proven {4}member bank-b {2}1 receipt, 12 objects there, 0 proofs$/m);
+    expect(stdout).toContain('1 of 1 chain, 2 of 2 members in');
     expect(exit).toBe(0);
   });
 
@@ -50,9 +50,9 @@ describe('verify of a vault with members', () => {
     const json = (await prove('--json')).json();
     await writeFile(join(cwd, receipt), whole);
     expect(stdout).toMatch(
-      /^violated {2}member bank-b {2}1 receipts, 0 proofs\n {10}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,
+      /^violated {2}member bank-b {2}1 receipt, 0 proofs\n {10}violation DOCUMENT_DAMAGED: deliveries\/bank-b\/00000001.json/m,
     );
-    expect(stdout).toContain('VIOLATED: 1 of 1 chains, 1 of 2 members');
+    expect(stdout).toContain('VIOLATED: 1 of 1 chain, 1 of 2 members');
     expect(exit).toBe(1);
     expect(json).toMatchObject({
       code: 'VIOLATED',
