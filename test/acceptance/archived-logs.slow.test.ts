@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { formatRestorePlan } from '../../src/cli/render/restore/plan.ts';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { planServers } from '../../src/features/restore/plan/wal/plan.ts';
+import { planRestore } from '../../src/features/restore/plan.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { loadTestContext } from '../support/context.ts';
 import {
   type BackrestRepository,
   backrestRepository,
@@ -66,21 +68,11 @@ nodes:
   });
 
   const plan = async (at: string): Promise<{ plan: NetworkPlan; folder: string; text: string }> => {
-    const shell = {
-      flags: { config: 'ledgerhold.yaml', json: false, quiet: true },
-      cwd: folder,
-      env,
-      clock: { now: () => new Date() },
-      signal: AbortSignal.any([]),
-      note: () => {},
-      warn: () => {},
-      redraw: async () => false,
-      progress: () => Promise.reject(new Error('no progress')),
-    };
-    const outcome = await planServers(shell, { at, apart: APART, lost: ['sync/sequencer'] });
-    expect(outcome).toMatchObject({ exit: 0, code: 'PLANNED' });
-    const nouns = outcome?.data as { plan: NetworkPlan; folder: string };
-    return { ...nouns, text: outcome?.text.join('\n') ?? '' };
+    const ctx = await loadTestContext({ cwd: folder, env });
+    const result = await planRestore(ctx, { at, apart: APART, lost: ['sync/sequencer'] });
+    if (result.kind !== 'servers') throw new Error(`planned ${result.kind}, not servers`);
+    expect(result.status).toBe('planned');
+    return { plan: result.plan, folder: result.folder ?? '', text: formatRestorePlan(result).join('\n') };
   };
   const check = async (plans: string) => {
     const { exit, json } = await runCli(['restore', 'check', join(plans, 'network.json'), '--json'], {

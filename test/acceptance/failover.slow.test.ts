@@ -5,10 +5,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { FailoverPlan } from '../../src/features/restore/failover.ts';
+import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
+import { planFailover } from '../../src/features/restore/failover.ts';
+import { FailoverJson, toFailoverJson } from '../../src/features/restore/plan/failover/json.ts';
 import { reserveFreePorts } from '../../src/io/supervised-program.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { loadTestContext } from '../support/context.ts';
+import { assertMatchesSchema } from '../support/json-result.ts';
 import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { soon } from '../support/processes.ts';
@@ -170,6 +174,15 @@ nodes:
       });
       expect(stdout).toContain('ledgerhold restore plan --lost bank/participant');
       expect(stdout.match(/pg_promote/g)).toHaveLength(1);
+      const result = await planFailover(await loadTestContext({ cwd: folder, env }), { out: 'partial.json' });
+      expect(result).toMatchObject({
+        status: 'would-fork',
+        assessment: { forks: [{ reader: 'bank/participant' }], open: [] },
+        file: null,
+        partial: 'partial.json',
+        repair: 'ledgerhold restore plan --lost bank/participant',
+      });
+      assertMatchesSchema(FailoverJson, toFailoverJson(result));
       for (const connect of reconnect) await connect();
       await waitFor('sequencer', 'sequencer_b');
       env = reachable;

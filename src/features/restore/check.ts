@@ -1,107 +1,105 @@
 import { dirname, join } from 'node:path';
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { checkText } from '../../cli/render/restore/check.ts';
-import { AFTER_FAILOVER } from '../../cli/render/restore/failover.ts';
-import { nameOf } from '../../cli/render/restore/lost-plan.ts';
-import { list } from '../../cli/render/restore/steps.ts';
+import type { FailoverPlan } from '../../core/replication/failover-plan.ts';
+import type { NetworkPlan } from '../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
-import { loadConfig } from '../shared/config.ts';
-import { type Checked, checkNetwork, isOpen } from './plan/check-network.ts';
+import type { Context } from '../shared/context.ts';
+import { checkNetwork, isWaitPending, type NetworkComparison } from './plan/check/network.ts';
 import { checkFailover } from './plan/failover/check.ts';
 import { endNetworkRestore } from './plan/guard/markers.ts';
 import { recordFailoverMoves } from './plan/guard/moves.ts';
 import { keepFailover, keepServers, recordFits } from './plan/record.ts';
-import { toleranceOf } from './plan/tolerance.ts';
-import { readPlan, readPlanToCheck } from './plan-file.ts';
+import { describeWait, formatPartId } from './plan/runbooks/wording.ts';
+import { readPlan } from './plan-file.ts';
 
-export interface CheckFlags {
-  readonly wait?: boolean;
-  readonly tolerance?: string;
+export interface RestoreCheckRequest {
+  readonly plan: NetworkPlan | FailoverPlan;
+  /** The plan's file. A network plan's node plans are read from the same folder. */
+  readonly file: string;
+  /** Repeat the check until the waits are over. */
+  readonly wait?: boolean | undefined;
+  /** The synchronizer's ledger-time tolerance. Default: the protocol's. */
+  readonly toleranceSeconds?: number | undefined;
 }
 
-const PAUSE_SECONDS = 5;
+export interface RestoreCheckResult {
+  /** Only `fits` allows the nodes to start. */
+  readonly status: 'fits' | 'forked' | 'not-compared';
+  readonly comparison: NetworkComparison;
+  /** After a failover: the components that must be restored from a set first, and the manual follow-up steps. */
+  readonly failover?: { readonly ahead: readonly string[]; readonly after: readonly string[] };
+}
 
-/** Compares a network after its restore or failover, before anything starts. Changes no database. */
-export async function restoreCheck(
-  shell: CliContext,
-  { wait, tolerance }: CheckFlags,
-  [file = '']: readonly string[],
-): Promise<CommandResult> {
-  const toleranceSeconds = toleranceOf(tolerance);
-  const plan = await readPlanToCheck(shell.cwd, file);
-  const loaded = await loadConfig(shell);
-  if (plan.format === 'ledgerhold/failover-plan/1') {
-    const promotedBy = shell.clock.now().getTime();
-    const outcome = await pollChecks(shell, wait, async () => {
-      const { promoted, ...checked } = await checkFailover(shell, loaded, plan, { toleranceSeconds, promotedBy });
-      await keepFailover(shell, loaded, plan, promoted);
-      await recordFailoverMoves(shell, loaded, plan, promoted);
-      if (fits(checked)) await recordFits(shell, loaded, plan, checked.readers);
-      return checked;
-    });
-    const { ahead = [], after = [] } = plan;
-    const text = [
-      ...list('Do not start these before they are restored from a set:', ahead),
-      ...list(AFTER_FAILOVER, after),
-    ];
-    return { ...outcome, data: { ...outcome.data, after }, text: [...outcome.text, ...text] };
-  }
+const POLL_INTERVAL_SECONDS = 5;
+
+/**
+ * Compares the positions of a network's databases after a restore or failover, before any node starts. Changes no
+ * database, but records the outcome in the vault.
+ */
+export async function checkRestore(ctx: Context, request: RestoreCheckRequest): Promise<RestoreCheckResult> {
+  const { plan } = request;
+  return plan.format === 'ledgerhold/failover-plan/1'
+    ? checkAfterFailover(ctx, plan, request)
+    : checkAfterRestore(ctx, plan, request);
+}
+
+async function checkAfterFailover(
+  ctx: Context,
+  plan: FailoverPlan,
+  { wait, toleranceSeconds }: RestoreCheckRequest,
+): Promise<RestoreCheckResult> {
+  const promotedBy = ctx.clock.now().getTime();
+  const result = await pollChecks(ctx, wait, async () => {
+    const { promoted, ...comparison } = await checkFailover(ctx, plan, { toleranceSeconds, promotedBy });
+    await keepFailover(ctx, ctx, plan, promoted);
+    await recordFailoverMoves(ctx, plan, promoted);
+    if (getStatus(comparison) === 'fits') await recordFits(ctx, ctx, plan, comparison.readers);
+    return comparison;
+  });
+  const { ahead = [], after = [] } = plan;
+  return { ...result, failover: { ahead, after } };
+}
+
+async function checkAfterRestore(
+  ctx: Context,
+  plan: NetworkPlan,
+  { file, wait, toleranceSeconds }: RestoreCheckRequest,
+): Promise<RestoreCheckResult> {
   const restores: RestorePlan[] = [];
   for (const { file: name } of plan.restores) {
-    const one = await readPlan(shell.cwd, join(dirname(file), name));
-    if (one.format === 'ledgerhold/restore-plan/1') restores.push(one);
+    const nodePlan = await readPlan(ctx.resolvePath('.'), join(dirname(file), name));
+    if (nodePlan.format === 'ledgerhold/restore-plan/1') restores.push(nodePlan);
   }
-  const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(nameOf);
-  return pollChecks(shell, wait, async () => {
-    const checked = await checkNetwork(shell, loaded, { ...plan, toleranceSeconds }, restores);
-    if (fits(checked)) {
-      await keepServers(shell, loaded, plan);
-      await recordFits(
-        shell,
-        loaded,
-        plan,
-        staying.filter((id) => checked.readers.includes(id)),
-      );
+  const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);
+  return pollChecks(ctx, wait, async () => {
+    const comparison = await checkNetwork(ctx, { ...plan, toleranceSeconds }, restores);
+    if (getStatus(comparison) === 'fits') {
+      await keepServers(ctx, ctx, plan);
+      const readers = staying.filter((id) => comparison.readers.includes(id));
+      await recordFits(ctx, ctx, plan, readers);
     }
-    await endNetworkRestore(shell, loaded, plan, checked);
-    return checked;
+    await endNetworkRestore(ctx, plan, comparison);
+    return comparison;
   });
 }
 
-/** Checks once, or with `wait` until the waits are over. */
+/** Checks once, or with `wait` until the waits are over or a fork is found. */
 async function pollChecks(
-  shell: CliContext,
+  ctx: Context,
   wait: boolean | undefined,
-  check: () => Promise<Checked>,
-): Promise<CommandResult> {
+  check: () => Promise<NetworkComparison>,
+): Promise<RestoreCheckResult> {
   for (;;) {
-    const checked = await check();
-    const waiting = checked.waits.filter(isOpen);
-    if (wait !== true || waiting.length === 0 || checked.forks.length > 0) return outcomeOf(checked);
-    for (const each of waiting) shell.note(`${nameOf(each)}: ${each.text}: not yet`);
-    await pause(PAUSE_SECONDS, shell.signal);
+    const comparison = await check();
+    const status = getStatus(comparison);
+    const pending = comparison.waits.filter(isWaitPending);
+    if (wait !== true || pending.length === 0 || status === 'forked') return { status, comparison };
+    for (const each of pending) ctx.report({ type: 'progress', message: `${describeWait(each)}: not yet` });
+    await pause(POLL_INTERVAL_SECONDS, ctx.signal);
   }
 }
 
-const fits = ({ forks, open }: Checked): boolean => forks.length + open.length === 0;
-
-function outcomeOf(checked: Checked): CommandResult {
-  const { forks, open } = checked;
-  const waits = checked.waits.map(({ progress, ...wait }) => ({
-    ...wait,
-    isOver: !isOpen({ ...wait, progress }),
-    progress: progress.map(({ reached, needed, ...rest }) => ({
-      ...rest,
-      reached: String(reached),
-      needed: String(needed),
-    })),
-  }));
-  const [exit, code] =
-    forks.length > 0
-      ? ([1, 'FORKED'] as const)
-      : open.length > 0
-        ? ([3, 'NOT_COMPARED'] as const)
-        : ([0, 'FITS'] as const);
-  return { exit, code, data: { ...checked, waits }, text: checkText(checked) };
+function getStatus({ forks, open }: NetworkComparison): RestoreCheckResult['status'] {
+  if (forks.length > 0) return 'forked';
+  return open.length > 0 ? 'not-compared' : 'fits';
 }

@@ -14,29 +14,29 @@ export const PlanUnreadable = defineError('PlanUnreadable', 'usage');
 
 export type AnyPlan = RestorePlan | ChainRestorePlan;
 
-export const writePlan = (path: string, plan: AnyPlan): Promise<void> =>
+export const writePlan = (path: string, plan: AnyPlan | NetworkPlan | FailoverPlan): Promise<void> =>
   writeNewFile(path, `${JSON.stringify(plan, undefined, 2)}\n`);
 
 const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
 
 /** Rejects with `UsageError` or `PlanUnreadable`. */
-export const readPlan = (cwd: string, file: string): Promise<AnyPlan> => readPlanAs(AnyPlan, cwd, file);
+export const readPlan = (cwd: string, file: string): Promise<AnyPlan> => readPlanFile(AnyPlan, cwd, file);
 
-const PlanToCheck = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
+const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
 
-/** What `restore check` compares: the plan for a network beside those of its nodes, or that of a failover. */
-export const readPlanToCheck = (cwd: string, file: string): Promise<NetworkPlan | FailoverPlan> =>
-  readPlanAs(PlanToCheck, cwd, file);
+/** Reads a plan that `restore check` takes: a network plan or a failover plan. */
+export const readCheckablePlan = (cwd: string, file: string): Promise<NetworkPlan | FailoverPlan> =>
+  readPlanFile(CheckablePlan, cwd, file);
 
-async function readPlanAs<T extends z.ZodType>(schema: T, cwd: string, file: string): Promise<z.infer<T>> {
+async function readPlanFile<T extends z.ZodType>(schema: T, cwd: string, file: string): Promise<z.infer<T>> {
   const text = await readTextFile(resolveUserPath(cwd, file)).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
   });
-  const value = jsonOf(file, text);
+  const value = parsePlanJson(file, text);
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  if (issue?.path[0] === 'format') refuseOtherPlan(file, value);
+  if (issue?.path[0] === 'format') assertNotOtherPlanKind(file, value);
   const where = issue === undefined ? '' : `: ${issue.path.join('.')}: ${issue.message}`;
   throw new PlanUnreadable(
     `${file} is not a restore plan of this version${where}`,
@@ -44,7 +44,7 @@ async function readPlanAs<T extends z.ZodType>(schema: T, cwd: string, file: str
   );
 }
 
-function jsonOf(file: string, text: string): unknown {
+function parsePlanJson(file: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -54,7 +54,7 @@ function jsonOf(file: string, text: string): unknown {
 }
 
 /** Throws if it is a plan that another command takes. */
-function refuseOtherPlan(file: string, value: unknown): void {
+function assertNotOtherPlanKind(file: string, value: unknown): void {
   if (NetworkPlan.safeParse(value).success) {
     throw new PlanUnreadable(
       `${file} is the plan for a whole network`,

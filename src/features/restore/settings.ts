@@ -7,7 +7,7 @@ import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { listVaultNodes } from '../../vault/manifests.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { resolveUserPath } from '../shared/paths.ts';
+import { resolveProgramPath, resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** Options for a client. Each replaces the value of the config. */
@@ -49,39 +49,41 @@ export async function chainMeant(vault: Vault, named: string | undefined): Promi
   throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
 }
 
-/** The settings from the flags, else from the config's node, else from the newest record, which is read only if needed. */
+/**
+ * Resolves a chain's client settings: from `overrides`, else from the config, else from the newest record, which is
+ * read only if needed.
+ */
 export async function clientSettings(
-  flags: ClientFlags,
+  overrides: ClientFlags,
   cwd: string,
-  loaded: LoadedConfig | undefined,
+  ctx: LoadedConfig | undefined,
   name: string,
-  recorded: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
+  readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
 ): Promise<ClientSettings> {
-  const node = loaded?.config.nodes.filter(isChainNode).find((each) => each.name === name);
-  const client = flags.client ?? node?.client ?? clientNamed((await recorded())?.client);
+  const node = ctx?.config.nodes.filter(isChainNode).find((each) => each.name === name);
+  const client = overrides.client ?? node?.client ?? parseClient((await readNewestRecord())?.client);
   if (client === undefined) {
     throw new UsageError(`the client for ${name} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
   }
   const { genesis, binary, args = [] } = node?.restore ?? {};
-  const configured = genesis === undefined ? undefined : loaded?.path(genesis);
+  const configured = genesis === undefined ? undefined : ctx?.path(genesis);
   return {
     client,
     binary:
-      placed(flags.binary, (file) => resolveUserPath(cwd, file)) ??
-      placed(binary, (file) => loaded?.path(file) ?? file) ??
+      resolveProgram(overrides.binary, (file) => resolveUserPath(cwd, file)) ??
+      resolveProgram(binary, (file) => ctx?.path(file) ?? file) ??
       CLIENT_COMMANDS[client].program,
-    genesis: flags.genesis === undefined ? configured : resolveUserPath(cwd, flags.genesis),
+    genesis: overrides.genesis === undefined ? configured : resolveUserPath(cwd, overrides.genesis),
     args,
   };
 }
 
-const clientNamed = (name: string | undefined) => CLIENTS.find((each) => each === name);
+const parseClient = (name: string | undefined) => CLIENTS.find((each) => each === name);
 
-/** A name without a folder is a program on PATH. */
-const placed = (program: string | undefined, path: (file: string) => string): string | undefined =>
-  program?.includes('/') === true ? path(program) : program;
+const resolveProgram = (program: string | undefined, path: (file: string) => string): string | undefined =>
+  program === undefined ? undefined : resolveProgramPath(program, path);
 
-/** Rejects with `UsageError`. */
+/** Returns the path of the genesis file. Throws `UsageError` if there is none. */
 export function genesisMeant({ genesis }: Pick<ClientSettings, 'genesis'>): string {
   if (genesis !== undefined) return genesis;
   throw new UsageError(

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
@@ -15,6 +14,7 @@ import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { readAddress } from '../backup/chain/source.ts';
 import type { LoadedConfig } from '../shared/config.ts';
+import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../shared/vaults.ts';
 import { refuseDoubt, soundHistory } from './apply/chain/sound-history.ts';
@@ -29,7 +29,7 @@ export interface SurveyedChain {
   readonly publicKeys: readonly string[];
 }
 
-/** What else is left of a chain, and what of it speaks against the restore. */
+/** The surviving nodes and copies of a chain, and their conflicts with the restore. */
 export interface Survey {
   readonly survivors: Survivor[];
   readonly conflicts: Conflict[];
@@ -41,20 +41,20 @@ export interface NamedNode {
   readonly open: () => Promise<LiveNode>;
 }
 
-export function listConfiguredNodes(loaded: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+export function listConfiguredNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
   return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
     name: each.name,
-    open: async () => openLiveNode(await readAddress(loaded, each.name, each), signal),
+    open: async () => openLiveNode(await readAddress(ctx, each.name, each), signal),
   }));
 }
 
 /** The config's entry for a chain. Undefined without a config, or with that of another network. */
 export function findChainConfig(
-  loaded: LoadedConfig | undefined,
+  ctx: LoadedConfig | undefined,
   { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
 ): EthereumNode | undefined {
-  if (loaded?.config.network !== network) return undefined;
-  return loaded.config.nodes.filter(isChainNode).find(({ name }) => name === node);
+  if (ctx?.config.network !== network) return undefined;
+  return ctx.config.nodes.filter(isChainNode).find(({ name }) => name === node);
 }
 
 /**
@@ -62,19 +62,19 @@ export function findChainConfig(
  * Rejects if one of `urls` cannot be compared.
  */
 export async function surveyNodes(
-  { signal }: CliContext,
-  loaded: LoadedConfig | undefined,
+  { signal }: Pick<BaseContext, 'signal'>,
+  ctx: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
   urls: readonly string[] = [],
 ): Promise<Survey> {
-  const config = findChainConfig(loaded, chain);
+  const config = findChainConfig(ctx, chain);
   const given = urls.map((url): NamedNode => {
     // Path and login may be secret.
     const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
   });
-  const nodes = [...given, ...(loaded && config ? listConfiguredNodes(loaded, config, signal) : [])];
+  const nodes = [...given, ...(ctx && config ? listConfiguredNodes(ctx, config, signal) : [])];
   const restored = openHistoryBranch(chain.vault, chain.records);
   const compared = await mapConcurrent(nodes, ({ name, open }) =>
     compareSurvivor({ name, kind: 'node' }, open, restored),
@@ -97,7 +97,10 @@ export async function surveyNodes(
 export const USE_CURRENT_GENESIS =
   'Use the genesis file that the nodes run with now, with every transition and fork that the members have added.';
 
-/** `problem` completes "the genesis". `compared` counts the nodes that show their rules. */
+/**
+ * Compares a genesis with the rules that nodes run with. `problem` completes the sentence "the genesis …". `compared`
+ * counts the nodes that report their rules.
+ */
 export async function compareRules(
   nodes: readonly NamedNode[],
   genesis: unknown,
@@ -121,13 +124,14 @@ export async function compareRules(
  * Only what a trusted key has signed counts. Rejects if one of `places` cannot be compared.
  */
 export async function surveyCopies(
-  { cwd, signal }: CliContext,
-  loaded: LoadedConfig | undefined,
+  { resolvePath, signal, findConfig }: VaultContext,
   chain: SurveyedChain,
-  places: readonly string[] = [],
+  locations: readonly string[] = [],
 ): Promise<Survey> {
-  const given = await Promise.all(places.map((place) => openVault(parseVaultLocation(place, cwd), (path) => path)));
-  const known = (await listKnownCopies(loaded, chain)).filter(
+  const given = await Promise.all(
+    locations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
+  );
+  const known = (await listKnownCopies(findConfig(), chain)).filter(
     ({ url }) => ![chain.vault, ...given].some((each) => each.url === url),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
@@ -143,25 +147,27 @@ export async function surveyCopies(
   return { survivors, conflicts: survivors.flatMap(findConflict) };
 }
 
-/** Members' buckets are not among them: only their owners may list them. */
-async function listKnownCopies(loaded: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
+/** Lists the second vault and the members' folders. Omits members' buckets, which only their owners may list. */
+async function listKnownCopies(ctx: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
   const { members } = await readMembers(chain.vault);
   const folders = members.flatMap(({ value }) =>
     value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)
       ? [createFolderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
       : [],
   );
-  const second = findChainConfig(loaded, chain) === undefined ? undefined : loaded?.config.secondVault;
-  return loaded === undefined || second === undefined ? folders : [await openVault(second, loaded.path), ...folders];
+  const second = findChainConfig(ctx, chain) === undefined ? undefined : ctx?.config.secondVault;
+  return ctx === undefined || second === undefined ? folders : [await openVault(second, ctx.path), ...folders];
 }
 
-/** A survivor that the operator has named must not be passed over because of a typing error. */
+/** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */
 function assertCompared(survivors: readonly Survivor[], option: string): void {
   const failed = survivors.find(({ state }) => state === 'unknown');
   if (failed !== undefined) throw new UsageError(failed.text, `Correct ${option}, or leave it out.`);
 }
 
-/** A node that is ahead is none: it gives its blocks to the restored nodes. A copy does not. */
+/**
+ * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A copy that is ahead is one.
+ */
 export function findConflict({ kind, state, name, text }: Survivor): Conflict[] {
   if (state === 'other-chain') {
     return [{ hazard: 'other-branch', why: text, remedy: 'Check its address, and that the plan is for this network.' }];

@@ -2,18 +2,18 @@ import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { configuredParts, lawsOf, survey } from '../../../src/features/restore/plan/parts.ts';
-import { chooseWholeStates } from '../../../src/features/restore/plan/whole-states.ts';
-import { loadConfig } from '../../../src/features/shared/config.ts';
+import { chooseVerifiedStates } from '../../../src/features/restore/plan/network/verified-states.ts';
+import { configuredParts, listInvariants } from '../../../src/features/restore/plan/parts.ts';
+import { surveyParts } from '../../../src/features/restore/plan/survey-parts.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
 import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
 
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'];
@@ -69,33 +69,25 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   afterEach(() => rm(folder, { recursive: true }));
 
   test('and takes older sets instead of those that cannot be read, unless the whole vault cannot', async () => {
-    const shell = {
-      cwd: folder,
-      env: {},
-      flags: { config: 'ledgerhold.yaml' },
-      signal: AbortSignal.any([]),
-      note: () => {},
-      clock: { now: () => new Date('2026-11-02T00:00:00Z') },
-    } as unknown as CliContext;
-    const loaded = await loadConfig(shell);
+    const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
-    const configured = configuredParts(loaded);
-    const laws = lawsOf(configured);
+    const configured = configuredParts(ctx);
+    const laws = listInvariants(configured);
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
     const prove = { vault, publicKeys, protocolNamed: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
-    const found = await survey(shell, loaded, configured, lost, { ...prove, accept: [], now: shell.clock.now() });
+    const found = await surveyParts(ctx, configured, lost, { ...prove, accept: [], now: ctx.clock.now() });
     const chosen = async (isUnreadable: (key: string) => boolean) => {
       const read: Vault['read'] = async function* (key, range) {
         if (isUnreadable(key)) throw new VaultUnavailable(`${key} is archived`, 'Bring it back.');
         yield* vault.read(key, range);
       };
-      const { decisions } = await chooseWholeStates(shell, found, {
-        prove: { ...prove, vault: { ...vault, read } },
+      const { decisions } = await chooseVerifiedStates(ctx, found, {
+        verify: { ...prove, vault: { ...vault, read } },
         laws,
         repairedFirst: [],
         withRepairs: false,
-        completed: (parts) => parts,
+        addStates: (parts) => parts,
       });
       return decisions;
     };

@@ -1,7 +1,22 @@
-import { type Command } from 'commander';
-import { type CheckFlags, restoreCheck } from '../../../features/restore/check.ts';
-import { TOLERANCE_OPTION } from '../../../features/restore/plan/tolerance.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { Command } from 'commander';
+import { checkRestore } from '../../../features/restore/check.ts';
+import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
+import { TOLERANCE_OPTION, toleranceOf } from '../../../features/restore/plan/tolerance.ts';
+import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatRestoreCheck } from '../../render/restore/check.ts';
+
+interface CheckFlags {
+  readonly wait?: boolean;
+  readonly tolerance?: string;
+}
+
+const OUTCOMES = {
+  fits: { exit: 0, code: 'FITS' },
+  forked: { exit: 1, code: 'FORKED' },
+  'not-compared': { exit: 3, code: 'NOT_COMPARED' },
+} as const;
 
 export function defineCheck(command: Command, act: HandlerFactory): void {
   command
@@ -10,7 +25,23 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
       'after a restore of several nodes, or a failover: compare all positions, and show what must still be waited for',
     )
     .argument('<plan>', 'the network.json that `restore plan --lost` wrote, or the file of `restore failover`')
-    .option('--wait', 'until commands can be submitted again')
+    .option('--wait', 'keep checking until commands can be submitted again')
     .option(...TOLERANCE_OPTION)
-    .action(act<CheckFlags>(restoreCheck));
+    .action(act<CheckFlags>(runRestoreCheck));
+}
+
+async function runRestoreCheck(
+  cli: CliContext,
+  { wait, tolerance }: CheckFlags,
+  [file = '']: readonly string[],
+): Promise<CommandResult> {
+  const toleranceSeconds = toleranceOf(tolerance);
+  const plan = await readCheckablePlan(cli.cwd, file);
+  const result = await checkRestore(await loadContext(cli), { plan, file, wait, toleranceSeconds });
+  return {
+    ...OUTCOMES[result.status],
+    data: toRestoreCheckJson(result),
+    schema: RestoreCheckJson,
+    text: formatRestoreCheck(result),
+  };
 }

@@ -1,15 +1,47 @@
-import { type Command } from 'commander';
-import { type FailoverFlags, restoreFailover } from '../../../features/restore/failover.ts';
-import { withFenced } from '../../../features/restore/plan/statement.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { Command } from 'commander';
+import { planFailover } from '../../../features/restore/failover.ts';
+import { FailoverJson, toFailoverJson } from '../../../features/restore/plan/failover/json.ts';
+import { type FencedFlags, statementOf, withFenced } from '../../../features/restore/plan/statement.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatFailover } from '../../render/restore/failover.ts';
+
+interface FailoverFlags extends FencedFlags {
+  readonly lost?: readonly string[];
+  readonly out?: string;
+  /** Inherited from `restore`, and refused here. */
+  readonly node?: string;
+  readonly only?: string;
+}
+
+const OUTCOMES = {
+  planned: { exit: 0, code: 'PLANNED' },
+  'not-compared': { exit: 3, code: 'NOT_COMPARED' },
+  'would-fork': { exit: 5, code: 'WOULD_FORK' },
+} as const;
 
 export function defineFailover(command: Command, act: HandlerFactory): void {
   withFenced(command.command('failover'))
-    .description('after the loss of a site: whether its standbys can take over without a fork, and how')
+    .description('after the loss of a site: check that its standbys can take over without a fork, and plan it')
     .option(
       '--lost <part...>',
-      'nodes or databases (node/component) that move; default: all whose standby the config names',
+      'nodes or databases (node/component) to fail over; default: all whose standby the config names',
     )
     .option('--out <file>', 'the new file for the plan; default: failover-<network>-<time>.json')
-    .action(act<FailoverFlags>(restoreFailover));
+    .action(act<FailoverFlags>(runRestoreFailover));
+}
+
+async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promise<CommandResult> {
+  if (flags.node !== undefined || flags.only !== undefined) {
+    throw new UsageError('--node and --only do not go with a failover', 'Name nodes or databases with --lost.');
+  }
+  const ctx = await loadContext(cli);
+  const result = await planFailover(ctx, { lost: flags.lost, out: flags.out, statement: statementOf(flags) });
+  return {
+    ...OUTCOMES[result.status],
+    data: toFailoverJson(result),
+    schema: FailoverJson,
+    text: formatFailover(result),
+  };
 }

@@ -1,44 +1,82 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
-import { resolveLostChain } from '../../../features/restore/chain-plan.ts';
-import { type PlanFlags, restorePlan } from '../../../features/restore/plan.ts';
+import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
+import { RestorePlanJson, toRestorePlanJson } from '../../../features/restore/plan/json.ts';
+import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
+import { planRestore } from '../../../features/restore/plan.ts';
 import { CLIENT_OPTION } from '../../../features/restore/settings.ts';
-import type { HandlerFactory } from '../../command.ts';
+import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext, loadVaultContext } from '../../context.ts';
+import { formatRestorePlan } from '../../render/restore/plan.ts';
 
+type PlanFlags = RestorePlanRequest & VaultAccess;
+
+const OUTCOMES = {
+  planned: { exit: 0, code: 'PLANNED' },
+  'repair-needed': { exit: 5, code: 'REPAIR_NEEDED' },
+} as const;
 export function definePlan(command: Command, act: HandlerFactory): void {
   command
     .command('plan')
     .description('choose a set, and write a plan for its restore')
     .option(
       '--lost <part...>',
-      'nodes or databases (node/component) that are lost: chooses what fits with all others of the config, and writes a plan for each node',
+      'nodes or databases (node/component) that are lost: chooses backups that are consistent with the rest of the config, and writes a plan for each node',
     )
     .option(
       '--at <time>',
       'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; sources a little later than their readers',
     )
-    .option('--apart <seconds>', 'with --at: how much later; default: 60', seconds)
-    .option('--with-repairs', 'with --lost: also if no set fits for some of them')
+    .option('--apart <seconds>', 'with --at: how much later; default: 60', parseSeconds)
+    .option('--with-repairs', 'with --lost: plan the others even if no set fits for some of them')
     .option(
       '--out <file>',
       'the new file for the plan; default: restore-<node>-<number>.json; with --lost: the new folder',
     )
     .addOption(
-      new Option('--accept <hazard...>', 'restore the set of --set in spite of this').choices(ACCEPTABLE_HAZARDS),
+      new Option('--accept <hazard...>', 'restore the set of --set despite these hazards').choices(ACCEPTABLE_HAZARDS),
     )
     .option(
       '--full',
       'first read every byte of the set; default: apply checks them during the restore; --lost always does',
     )
-    .option('--runbook', 'also write the restore as a page, beside the plan; --lost always does')
+    .option('--runbook', 'also write the restore as a Markdown runbook, next to the plan; --lost always does')
     .addOption(CLIENT_OPTION)
-    .option('--datadir <folder>', 'of a chain: the folder in the commands for a restore by hand')
-    .option('--survivor <url...>', 'of a chain: JSON-RPC of a surviving node that the config does not name, to compare')
-    .option('--compare <copy...>', 'of a chain: a member’s copy or another vault, which may have newer blocks')
-    .action(act<PlanFlags>(async (shell, flags) => restorePlan(shell, await resolveLostChain(shell, flags))));
+    .option('--datadir <folder>', 'for a chain: the data directory to use in the printed commands')
+    .option(
+      '--survivor <url...>',
+      'for a chain: JSON-RPC URL of a surviving node to compare with, if it is not in the config',
+    )
+    .option('--compare <copy...>', 'for a chain: a member’s copy or another vault, which may have newer blocks')
+    .action(act<PlanFlags>(runRestorePlan));
 }
 
-function seconds(text: string): number {
+export async function runRestorePlan(
+  cli: CliContext,
+  { vault, publicKey, ...request }: PlanFlags,
+): Promise<CommandResult> {
+  refuseMixed(request.node, request.set);
+  if (request.apart !== undefined && request.at === undefined) {
+    throw new UsageError(
+      '--apart needs --at, which restores by transaction logs: sets have their own times',
+      'Add --at latest, or leave --apart out.',
+    );
+  }
+  const access = { ...(vault !== undefined && { vault }), ...(publicKey !== undefined && { publicKey }) };
+  const needsConfig = request.at !== undefined || (request.lost !== undefined && vault === undefined);
+  const ctx = needsConfig ? await loadContext(cli, access) : await loadVaultContext(cli, access);
+  const result = await planRestore(ctx, request);
+  return {
+    ...OUTCOMES[result.status],
+    data: toRestorePlanJson(result),
+    schema: RestorePlanJson,
+    text: formatRestorePlan(result),
+  };
+}
+
+function parseSeconds(text: string): number {
   if (!/^\d{1,4}$/.test(text)) throw new InvalidArgumentError('it is a number of seconds.');
   return Number(text);
 }

@@ -1,34 +1,16 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { PrivateState, RestoredChain } from '../../../features/restore/apply/chain/restore.ts';
+import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
 import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { commands, list } from './steps.ts';
 
-export interface ChainPlanned {
-  readonly plan: ChainRestorePlan;
-  readonly file: string;
-  /** The changed genesis for the import. */
-  readonly genesis?: string;
-  readonly now: Date;
-  /** The command that carries out the plan. */
-  readonly apply: string;
-}
+/** The maximum number of commands shown. The plan file has all of them. */
+const MAX_STEPS = 12;
 
-export const chainPlanNouns = ({ plan, file, genesis }: ChainPlanned): Record<string, unknown> => ({
-  file,
-  set: plan.set,
-  manifest: plan.manifest,
-  head: plan.head,
-  genesis: genesis ?? plan.genesis ?? null,
-  plan,
-});
-
-/** Most commands that are shown. The plan file has all of them. */
-const SHOWN = 12;
-
-export function chainPlanText({ plan, file, genesis, now, apply }: ChainPlanned): string[] {
+export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanResult): string[] {
   const { set, sealedAt, files, head, steps, accepted } = plan;
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
-  const more = steps.length - SHOWN;
+  const more = steps.length - MAX_STEPS;
   return [
     `Restore of the chain ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)}), by ${plan.client}`,
     ...formatTable([
@@ -50,7 +32,7 @@ export function chainPlanText({ plan, file, genesis, now, apply }: ChainPlanned)
     '',
     'If the client is installed:',
     `  ${apply}`,
-    ...commands('By hand:', steps.slice(0, SHOWN)),
+    ...commands('By hand:', steps.slice(0, MAX_STEPS)),
     ...(more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
     ...list('And afterwards:', plan.after),
     ...renderStart(plan.start),

@@ -1,30 +1,33 @@
 import type { WaitProgress } from '../../../core/restore/waits.ts';
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
-import type { Checked } from '../../../features/restore/plan/check-network.ts';
-import { describeMembers, OUTSIDE_MEMBERS } from './lost-plan.ts';
+import type { RestoreCheckResult } from '../../../features/restore/check.ts';
+import { describeMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/plan/runbooks/wording.ts';
+import { AFTER_FAILOVER } from './failover.ts';
 import { list } from './steps.ts';
 
-export function checkText({ forks, open, compared, outside, waits }: Checked): string[] {
-  const verdict =
-    forks.length > 0
-      ? 'The network would fork. Do not start it.'
-      : open.length > 0
-        ? 'Not everything could be compared. Do not start it yet.'
-        : `No component is ahead of what it reads from (${compared} compared).`;
+export function formatRestoreCheck({ status, comparison, failover }: RestoreCheckResult): string[] {
+  const { forks, open, compared, outside, waits } = comparison;
+  const verdicts = {
+    forked: 'The network would fork. Do not start it.',
+    'not-compared': 'Not everything could be compared. Do not start it yet.',
+    fits: `No component is ahead of what it reads from (${compared} compared).`,
+  };
   return [
-    verdict,
+    verdicts[status],
     ...forks.map((each) => `  - ${each}`),
     ...open.map((each) => `  - ${each}`),
-    ...list(`${OUTSIDE_MEMBERS}:`, describeMembers({ outside })),
+    ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers({ outside })),
     ...(waits.length === 0 ? [] : ['', 'To wait for:']),
     ...waits.flatMap(({ node, component, text, progress }) => [
       `  - ${node}/${component}: ${text}`,
       ...progress.map((each) => `    ${progressText(each)}`),
     ]),
+    ...list('Do not start these before they are restored from a set:', failover?.ahead ?? []),
+    ...list(AFTER_FAILOVER, failover?.after ?? []),
   ];
 }
 
-/** How far a source is on the way to the time that it must pass. */
+/** Formats how far a source is from the time that it must pass. */
 export function progressText({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has shown no time`;
   const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;

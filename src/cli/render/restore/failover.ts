@@ -1,27 +1,21 @@
-import { describeOldServer, type FailoverAssessment } from '../../../core/replication/failover.ts';
+import { describeOldServer } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
+import type { FailoverResult } from '../../../features/restore/failover.ts';
+import {
+  describeMembers,
+  describeWait,
+  OUTSIDE_MEMBERS_TITLE,
+} from '../../../features/restore/plan/runbooks/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { describeMembers, nameOf, OUTSIDE_MEMBERS } from './lost-plan.ts';
 import { commands, list } from './steps.ts';
 
-export interface ShownFailover {
-  readonly plan: FailoverPlan;
-  readonly judged: FailoverAssessment;
-  /** Null if the failover must not happen, or not yet. */
-  readonly file: string | null;
-  /** What to run after the promotions. */
-  readonly check: string | undefined;
-  /** Plans a restore of the readers that are ahead. */
-  readonly repair: string | undefined;
-}
-
-export function failoverText({ plan, judged, file, check, repair }: ShownFailover): string[] {
-  const { forks, open, compared } = judged;
+export function formatFailover({ plan, assessment, file, check, repair }: FailoverResult): string[] {
+  const { forks, open, compared } = assessment;
   const lines = [
     `Failover of ${plan.network} to the standbys`,
     ...formatTable(
-      plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, positionText(reading), describeOldServer(gone)]),
+      plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, formatPosition(reading), describeOldServer(gone)]),
     ),
     ...list(
       'The network would fork:',
@@ -33,7 +27,7 @@ export function failoverText({ plan, judged, file, check, repair }: ShownFailove
     ),
   ];
   if (file !== null)
-    return [...lines, ...stepsText(plan, compared, check), '', `Written to ${file}. Nothing has been changed.`];
+    return [...lines, ...formatSteps(plan, compared, check), '', `Written to ${file}. Nothing has been changed.`];
   if (open.length > 0 || repair === undefined) return [...lines, '', 'Promote nothing yet. Nothing has been changed.'];
   return [
     ...lines,
@@ -41,8 +35,8 @@ export function failoverText({ plan, judged, file, check, repair }: ShownFailove
     'Promote nothing yet. If the old servers can come back with their data, nothing is lost: wait for them.',
     'If another standby has more of what is missing, name it in the config, and run this again.',
     ...commands('If neither is possible, promote only these, and write their addresses into the config:', plan.promote),
-    ...checkLines(check),
-    ...list(`${OUTSIDE_MEMBERS}:`, describeMembers(plan)),
+    ...formatCheckStep(check),
+    ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
     '',
     'Then restore what is ahead from a set that fits:',
     `  ${repair}`,
@@ -50,8 +44,8 @@ export function failoverText({ plan, judged, file, check, repair }: ShownFailove
   ];
 }
 
-/** Without the record, a later plan could choose a set with undone events. */
-const checkLines = (check: string | undefined): string[] =>
+/** The check also records the undone events. Without that, a later plan could choose a set that has them. */
+const formatCheckStep = (check: string | undefined): string[] =>
   check === undefined
     ? []
     : ['', 'Then compare all positions again, and record in the vault which events are undone:', `  ${check}`];
@@ -62,13 +56,13 @@ export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits
 const formatDuties = ({ waits = [], after = [] }: FailoverPlan, check: string | undefined): string[] => [
   ...list(
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
-    waits.map((wait) => `${nameOf(wait)}: ${wait.text}`),
+    waits.map(describeWait),
   ),
   ...(waits.length === 0 || check === undefined ? [] : ['This ends when both waits are over:', `  ${check} --wait`]),
   ...list(AFTER_FAILOVER, after),
 ];
 
-const stepsText = (plan: FailoverPlan, compared: number, check: string | undefined): string[] => [
+const formatSteps = (plan: FailoverPlan, compared: number, check: string | undefined): string[] => [
   '',
   `No component would be ahead of what it reads from (${compared} compared).`,
   ...list(
@@ -76,8 +70,8 @@ const stepsText = (plan: FailoverPlan, compared: number, check: string | undefin
     plan.moves.map(({ id, from }) => `${id}: ${from}`),
   ),
   ...commands('Then promote, in this order:', plan.promote),
-  ...checkLines(check),
-  ...list(`${OUTSIDE_MEMBERS}:`, describeMembers(plan)),
+  ...formatCheckStep(check),
+  ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
   ...commands('Then start, in this order:', plan.start),
   ...formatDuties(plan, check),
   ...list('And afterwards:', [
@@ -86,7 +80,7 @@ const stepsText = (plan: FailoverPlan, compared: number, check: string | undefin
   ]),
 ];
 
-function positionText(reading: Reading): string {
+function formatPosition(reading: Reading): string {
   if (reading.status === 'unknown') return 'position unknown';
   const values = reading.counters.map(({ name, unit, value }) => {
     return `${name} ${(unit === 'microseconds' ? formatIsoMicroseconds(BigInt(value)) : undefined) ?? value}`;

@@ -1,4 +1,3 @@
-import type { CliContext } from '../../../cli/command.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import {
@@ -18,16 +17,15 @@ import { listManifestSeqs, listVaultNodes, NoSuchSet, readManifest } from '../..
 import { type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
-import { loadConfig } from '../../shared/config.ts';
+import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import type { VaultFlag } from '../../shared/vaults.ts';
 import { takenAt } from '../apply/age.ts';
 import { refuseUnknownSigner } from '../apply/errors.ts';
 
-export interface SetWish {
-  /** Its id; absent: the newest good one. */
+export interface SetCriteria {
+  /** The set's id. Default: the newest usable set. */
   readonly set?: string;
-  /** The latest time of its seal. */
+  /** Only consider sets that were sealed by this time. */
   readonly to?: Date;
   readonly accept: readonly AcceptableHazard[];
 }
@@ -36,9 +34,9 @@ export interface ChooseOptions extends VerifySetOptions {
   /** Reads every byte of the chosen set, and skips damaged ones. */
   readonly full: boolean;
   readonly note: (line: string) => void;
-  /** Where databases in RDS are restored. Absent: where they were. */
+  /** Where RDS databases are restored. Default: their original account and Region. */
   readonly place?: RdsLocation;
-  /** What the comparison with other nodes says about each set, by its id. */
+  /** The result of comparing each set with other nodes, by set id. */
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
 
@@ -48,67 +46,72 @@ export type Chosen = Extract<Choice<Candidate>, { ok: true }>;
  * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
  * `SignerUnknown` if only a public key is missing.
  */
-export async function chooseFrom(node: string, wish: SetWish, now: Date, options: ChooseOptions): Promise<Chosen> {
+export async function chooseFrom(
+  node: string,
+  criteria: SetCriteria,
+  now: Date,
+  options: ChooseOptions,
+): Promise<Chosen> {
   const reports = await verifySets({ ...options, depth: 'structure' }, [node]);
-  const policy = await policyFor(node, reports, options);
-  const candidates = new Map(reports.map((report) => [report.set, candidateOf(report)]));
+  const policy = await readAgePolicy(node, reports, options);
+  const candidates = new Map(reports.map((report) => [report.set, toCandidate(report)]));
   // Each round checks one more set in detail.
   for (;;) {
     const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
-    const choice = chooseSet(all, { ...wish, now, policy });
+    const choice = chooseSet(all, { ...criteria, now, policy });
     if (!choice.ok) {
-      const asked = reports.filter(({ set }) => wish.set === undefined || set === wish.set);
-      for (const { set, findings } of asked.toReversed()) refuseUnknownSigner(`set ${set}`, findings);
+      const requested = reports.filter(({ set }) => criteria.set === undefined || set === criteria.set);
+      for (const { set, findings } of requested.toReversed()) refuseUnknownSigner(`set ${set}`, findings);
       throw new NoSafeSet(choice);
     }
     if (choice.chosen.takenAt !== undefined) return choice;
-    candidates.set(choice.chosen.id, await lookCloser(node, choice.chosen, options));
+    candidates.set(choice.chosen.id, await inspectCandidate(node, choice.chosen, options));
   }
 }
 
-/** Used if no set can be read. */
+/** The age policy if no set can be read. */
 const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
 
 /** The policy of the protocol in the newest set without violations. */
-async function policyFor(
+async function readAgePolicy(
   node: string,
   reports: readonly SetReport[],
   options: VerifySetOptions,
 ): Promise<ChooseSetOptions['policy']> {
-  const whole = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
-  const manifest = whole && (await readManifest(options.vault, node, seqOf(whole)));
+  const newestValid = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
+  const manifest = newestValid && (await readManifest(options.vault, node, getSeq(newestValid)));
   return manifest === undefined ? NO_LIMIT : options.protocolNamed(manifest.value.protocol).restore;
 }
 
-async function lookCloser(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
+async function inspectCandidate(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
   const set = await verifySingleSet(node, chosen.seq, options);
   const { place } = options;
   const { uncopied } = place === undefined ? chosen : await findUsableSnapshots(options.vault, set.manifest, place);
-  const looked = { ...(uncopied && { uncopied }), takenAt: takenAt(set) };
-  if (!options.full) return { ...chosen, ...looked };
+  const details = { ...(uncopied && { uncopied }), takenAt: takenAt(set) };
+  if (!options.full) return { ...chosen, ...details };
   options.note(`reading every byte of ${chosen.id}`);
   const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
-  return { ...candidateOf(report), ...looked };
+  return { ...toCandidate(report), ...details };
 }
 
 /**
- * The newest set without violations, and why newer ones were skipped. Accepts doubts and age. `upTo`: the number of the last
- * set that is meant. Rejects like `chooseFrom`.
+ * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
+ * `upTo`: the highest set number to consider. Rejects like `chooseFrom`.
  */
 export async function newestUsable(
   named: string | undefined,
   now: Date,
   { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
-  const node = await nodeMeant(options.vault, named);
+  const node = await resolveSetNode(options.vault, named);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
   const seqs = await listManifestSeqs(options.vault, node);
   for (const seq of seqs.filter((each) => each <= upTo).toReversed()) {
     const id = formatSetId(node, seq);
     const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
-    const against = sets.flatMap((report) => listObjections(candidateOf(report), { now, policy: NO_LIMIT }));
-    const why = against.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
+    const objections = sets.flatMap((report) => listObjections(toCandidate(report), { now, policy: NO_LIMIT }));
+    const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
     if (why.length === 0) return { node, seq, passedOver };
     passedOver.push({ id, why });
     reports.push(...sets);
@@ -118,14 +121,14 @@ export async function newestUsable(
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }
 
-export const keyMissing = (): UsageError =>
+export const createMissingKeyError = (): UsageError =>
   new UsageError(
     'no set can be proven without a public key',
     'Give it with --public-key FILE, or accept a set without proof: --set N --accept unproven.',
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
-export async function nodeMeant(vault: Vault, named: string | undefined): Promise<string> {
+export async function resolveSetNode(vault: Vault, named: string | undefined): Promise<string> {
   const nodes: string[] = [];
   for (const node of named === undefined ? await listVaultNodes(vault) : [named]) {
     if ((await listManifestSeqs(vault, node)).length > 0) nodes.push(node);
@@ -151,49 +154,50 @@ export function refuseMixed(node: string | undefined, set: string | undefined): 
 }
 
 /**
- * Adds the config's only node to the flags if `--node` is missing and `there` lists it: the vault may also have nodes of
- * other configs. Adds nothing with `--vault`.
+ * Defaults `node` to the config's only node if `storedNodes` lists it: the vault may also have nodes of other configs.
+ * Changes nothing if the caller named the vault.
  */
-export async function withOwnNode<Flags extends VaultFlag & { readonly node?: string }>(
-  shell: CliContext,
-  flags: Flags,
-  there: readonly string[],
-): Promise<Flags> {
-  if (flags.node !== undefined || flags.vault !== undefined) return flags;
-  const [own, another] = (await loadConfig(shell)).config.nodes;
-  return own !== undefined && another === undefined && there.includes(own.name) ? { ...flags, node: own.name } : flags;
+export async function withOwnNode<Request extends { readonly node?: string | undefined }>(
+  ctx: VaultContext,
+  request: Request,
+  storedNodes: readonly string[],
+): Promise<Request> {
+  if (request.node !== undefined || ctx.access.vault !== undefined) return request;
+  const [only, another] = ctx.findConfig()?.config.nodes ?? [];
+  const isDefault = only !== undefined && another === undefined && storedNodes.includes(only.name);
+  return isDefault ? { ...request, node: only.name } : request;
 }
 
-const ABOUT_ORDER = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
+const ORDER_CODES = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
 
-/** Sorts the violations into missing artifacts, violated order, and damage. */
-export function candidateOf(report: SetReport): Candidate {
+/** Converts a set's report to a candidate, sorting its violations into missing artifacts, wrong order, and damage. */
+export function toCandidate(report: SetReport): Candidate {
   const { set, sealedAt, expired, findings } = report;
   const violations = findings.filter(({ level }) => level === 'violation');
   const missing = violations.filter(({ code }) => code === 'ARTIFACT_MISSING');
-  const order = violations.filter(({ code }) => ABOUT_ORDER.includes(code));
+  const order = violations.filter(({ code }) => ORDER_CODES.includes(code));
   const rest = violations.filter((finding) => !missing.includes(finding) && !order.includes(finding));
-  const isWhole = rest.every(({ code }) => code === SIGNER_UNTRUSTED);
+  const isIntact = rest.every(({ code }) => code === SIGNER_UNTRUSTED);
   const damage =
     rest.length > 0
-      ? `${isWhole ? '' : 'damaged: '}${textOf(rest)}`
+      ? `${isIntact ? '' : 'damaged: '}${joinFindings(rest)}`
       : sealedAt === undefined
-        ? textOf(findings)
+        ? joinFindings(findings)
         : undefined;
   return {
     id: set,
-    seq: seqOf(report),
+    seq: getSeq(report),
     sealedAt: sealedAt ?? 'never',
     expired,
-    verdict: order.length > 0 ? 'violated' : findings.some(isDoubt) ? 'unknown' : 'proven',
+    verdict: order.length > 0 ? 'violated' : findings.some(isUnverified) ? 'unknown' : 'proven',
     missing: missing.map(({ about }) => about),
     // This version cannot restore a manifest of a later version.
     ...(damage === undefined ? {} : { damage }),
   };
 }
 
-const textOf = (findings: readonly Finding[]): string => findings.map(({ text }) => text).join('; ');
+const joinFindings = (findings: readonly Finding[]): string => findings.map(({ text }) => text).join('; ');
 
-const isDoubt = ({ level }: Finding): boolean => level === 'unknown';
+const isUnverified = ({ level }: Finding): boolean => level === 'unknown';
 
-const seqOf = ({ set }: SetReport): number => Number(set.split('/')[1]);
+const getSeq = ({ set }: SetReport): number => Number(set.split('/')[1]);

@@ -1,6 +1,4 @@
-import type { CliContext } from '../../../cli/command.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { parseUserTime } from '../../../core/parse-time.ts';
 import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
@@ -24,13 +22,14 @@ import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { lookAtLog } from './rds.ts';
 import { archivedServer, archiveOf, serverKey } from './wal/servers.ts';
 
-export interface PointFlags {
+export interface PointOptions {
   /** A time, or `latest`. */
   readonly at?: string;
   readonly apart?: number;
@@ -39,7 +38,7 @@ export interface PointFlags {
 export interface Points {
   /** By the id of their component. */
   readonly points: ReadonlyMap<string, Point>;
-  /** The time that a person gave; undefined for `latest`. */
+  /** The requested time; undefined for `latest`. */
   readonly at?: number;
   /** Components without a log, and why. */
   readonly unlogged: ReadonlyMap<string, string>;
@@ -48,48 +47,47 @@ export interface Points {
 /** A transaction log, and the components that it restores: all whose databases are on that server, or the one in RDS. */
 interface Log extends Omit<Logged, 'role'> {
   readonly parts: readonly ConfiguredPart[];
-  /** For an own server: how it comes back to a time. */
+  /** For a self-hosted server: plans its recovery to a time. */
   readonly planServer?: (at: number) => Promise<SelfHostedServer>;
-  /** Undefined if it does not answer. */
+  /** The server's clock offset. Undefined if the server is unreachable. */
   readonly clock?: ClockRange | undefined;
 }
 
 /**
- * Asks RDS and pgBackRest how far the logs of these components reach, and chooses their points in time. Rejects before
- * anything else.
+ * Queries RDS and pgBackRest for how far the logs of these components reach, and chooses their points in time. Call it
+ * before slower work, so that it rejects early.
  */
-export async function pointsMeant(
-  shell: CliContext,
-  loaded: LoadedConfig,
-  { at = 'latest', apart = APART_SECONDS }: PointFlags,
+export async function resolveRestorePoints(
+  ctx: Context,
+  { at = 'latest', apart = APART_SECONDS }: PointOptions,
   parts: readonly ConfiguredPart[],
-  laws: readonly Invariant[],
+  invariants: readonly Invariant[],
 ): Promise<Points> {
-  const time = at === 'latest' ? at : timeOf(at, loaded.config.timeZone).getTime();
-  const servers = serversIn(parts);
+  const time = at === 'latest' ? at : timeOf(at, ctx.config.timeZone).getTime();
+  const servers = mapArchivedServers(parts);
   const instances = mapSharedInstances(parts);
-  const logAt = (id: string): string => servers.get(id) ?? instances.get(id) ?? id;
-  const asked = await Promise.all(
-    [...Map.groupBy(parts, ({ id }) => logAt(id)).values()].map((same) => logOf(shell, loaded, same)),
+  const getLogKey = (id: string): string => servers.get(id) ?? instances.get(id) ?? id;
+  const responses = await Promise.all(
+    [...Map.groupBy(parts, ({ id }) => getLogKey(id)).values()].map((same) => readSharedLog(ctx, same)),
   );
-  const logs = asked.filter((each) => 'window' in each);
+  const logs = responses.filter((each) => 'window' in each);
   const unlogged = new Map(
-    asked.flatMap((each) => ('why' in each ? each.id.split(' and ').map((id) => [id, each.why] as const) : [])),
+    responses.flatMap((each) => ('why' in each ? each.id.split(' and ').map((id) => [id, each.why] as const) : [])),
   );
   const [first] = unlogged;
   if (logs.length === 0 && first !== undefined) throw new LogMissing(...first);
-  const pairs = listReaderSourcePairs(parts, laws);
+  const pairs = listReaderSourcePairs(parts, invariants);
   // Databases of one server have one clock, and one log.
-  const between = pairs.filter(([reader, source]) => logAt(reader) !== logAt(source));
+  const between = pairs.filter(([reader, source]) => getLogKey(reader) !== getLogKey(source));
   const clocks = logs.flatMap(({ clock, parts: same }) => (clock ? same.map(({ id }) => [id, clock] as const) : []));
   assertClockSkewWithinMargin(new Map(clocks), between, apart);
-  const delays = computeServerDelays(new Map(parts.map(({ id }) => [id, logAt(id)])), pairs, apart);
-  // The time that a person gives is that of applications, even if none of them goes back.
-  const least = Math.min(...parts.map(({ role }) => createRoleDelayLookup(laws, apart)(role)));
+  const delays = computeServerDelays(new Map(parts.map(({ id }) => [id, getLogKey(id)])), pairs, apart);
+  // The requested time applies to the applications, even if none of them is rolled back.
+  const least = Math.min(...parts.map(({ role }) => createRoleDelayLookup(invariants, apart)(role)));
   const found = chooseRestorePoints(
     time,
     logs,
-    ({ parts: [part] }) => least + (delays.get(logAt(part?.id ?? '')) ?? 0),
+    ({ parts: [part] }) => least + (delays.get(getLogKey(part?.id ?? '')) ?? 0),
   );
   const points = new Map<string, Point>();
   for (const { id, planServer, parts: same } of logs) {
@@ -101,6 +99,18 @@ export async function pointsMeant(
   return { points, unlogged, ...(time !== 'latest' && { at: time }) };
 }
 
+/** Picks the points of one node's parts, keyed by component name instead of part id. */
+export const mapPointsByComponent = (
+  parts: readonly ConfiguredPart[],
+  points: Points['points'] | undefined,
+): Map<string, Point> =>
+  new Map(
+    parts.flatMap(({ id, component }) => {
+      const point = points?.get(id);
+      return point === undefined ? [] : [[component, point] as const];
+    }),
+  );
+
 /** The RDS instance or cluster of each component, by its id. The databases of a node on one instance have one log. */
 function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> {
   return new Map(
@@ -111,59 +121,55 @@ function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<strin
   );
 }
 
-/** The log of components that have the same one, or why they have none. */
-async function logOf(
-  shell: CliContext,
-  loaded: LoadedConfig,
+/** Reads the log that these components share, or returns why they have none. */
+async function readSharedLog(
+  ctx: Context,
   parts: readonly ConfiguredPart[],
 ): Promise<Log | { readonly id: string; readonly why: string }> {
   const id = parts.map((part) => part.id).join(' and ');
   const [part] = parts;
-  const now = shell.clock.now().getTime();
+  const now = ctx.clock.now().getTime();
   const archived = part && archivedServer(part.config.components, part.component);
   if (part !== undefined && archived !== undefined) {
-    const [archive, clock] = await Promise.all([archiveOf(shell, loaded, archived), clockOf(shell, loaded, part)]);
-    for (const repo of archive.unusable) shell.warn(`${id}: pgBackRest cannot restore from ${repo}, so it is left out`);
+    const [archive, clock] = await Promise.all([archiveOf(ctx, ctx, archived), measureServerClock(ctx, part)]);
+    for (const repo of archive.unusable)
+      ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
     const planServer = async (at: number): Promise<SelfHostedServer> => ({
       stanza: archived.stanza,
       data: archived.data,
       recovery: await archive.planRecovery(at),
       missing: archive.spans.findLast(({ from }) => from <= at)?.missing,
     });
-    // A window ends before its `to`, and a span with it.
+    // A window's `to` is exclusive, and an archive span's is inclusive.
     const spans = archive.spans.map(({ from, to }) => ({ from, to: to + 1 }));
     const window = { from: Math.min(...spans.map(({ from }) => from)), to: archive.to + 1, now, spans };
     return { id, parts, source: serverKey(archived), planServer, window, clock };
   }
   const source = part && snapshotSources(part.config).find(({ component }) => component === part.component);
   if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
-  const window = await windowOf(source, loaded.config.aws?.region);
+  const window = await readLogWindow(source, ctx.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
-  const answered = shell.clock.now().getTime();
+  const answered = ctx.clock.now().getTime();
   assertClockMatchesRds(answered, window);
   const clock = { least: window.now - answered, most: window.now - now };
   return { id, parts, source: source.id, window, clock };
 }
 
-/** The clock of a component's own server. Undefined if it does not answer, as when it is lost. */
-async function clockOf(shell: CliContext, loaded: LoadedConfig, part: ConfiguredPart): Promise<ClockRange | undefined> {
+/** Measures the clock offset of a self-hosted server. Undefined if it is unreachable, as when it is lost. */
+async function measureServerClock(ctx: Context, part: ConfiguredPart): Promise<ClockRange | undefined> {
   const postgres = part.config.components[part.component]?.postgres;
   if (postgres === undefined) return undefined;
   try {
-    const source = await resolvePostgresSource(loaded, postgres);
-    return await measureClockOffset(
-      source,
-      () => shell.clock.now().getTime(),
-      omitSecretVariables(shell.env, loaded.config),
-    );
+    const source = await resolvePostgresSource(ctx, postgres);
+    return await measureClockOffset(source, () => ctx.clock.now().getTime(), ctx.childEnv);
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   }
 }
 
-/** The own server of each component whose log is archived, by the component's id. */
-export const serversIn = (parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> =>
+/** Maps each component whose WAL is archived to the key of its self-hosted server. */
+export const mapArchivedServers = (parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> =>
   new Map(
     parts.flatMap(({ id, config, component }) => {
       const server = archivedServer(config.components, component);
@@ -171,8 +177,8 @@ export const serversIn = (parts: readonly ConfiguredPart[]): ReadonlyMap<string,
     }),
   );
 
-/** How far a database's log reaches, or why it has none. */
-export async function windowOf(
+/** Reads the time range of an RDS database's log, or returns why it has none. */
+export async function readLogWindow(
   { kind, id }: Pick<SnapshotSource, 'kind' | 'id'>,
   region: string | undefined,
 ): Promise<LogWindow | string> {
@@ -192,23 +198,23 @@ export function timeOf(text: string, timeZone: string): Date {
   throw new UsageError(time.wrong, time.write ?? remedy);
 }
 
-/** By component: seconds that its log is behind. Only for databases that have one, in RDS or in an archive. */
+/** Measures how many seconds each component's log is behind. Only for databases with a log in RDS or in an archive. */
 export async function behindByLog(
-  shell: CliContext,
-  loaded: LoadedConfig,
+  ctx: Context,
+  _config: LoadedConfig,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   return askedOr(async () => {
     const behind: Record<string, number> = {};
     for (const source of snapshotSources(node)) {
-      const found = await windowOf(source, loaded.config.aws?.region);
+      const found = await readLogWindow(source, ctx.config.aws?.region);
       if (typeof found !== 'string') behind[source.component] = Math.round((found.now - found.to) / 1000);
     }
     for (const component of Object.keys(node.components)) {
       const server = archivedServer(node.components, component);
       if (server === undefined) continue;
-      const { to } = await archiveOf(shell, loaded, server);
-      behind[component] = Math.max(0, Math.round((shell.clock.now().getTime() - to) / 1000));
+      const { to } = await archiveOf(ctx, ctx, server);
+      behind[component] = Math.max(0, Math.round((ctx.clock.now().getTime() - to) / 1000));
     }
     return behind;
   }, {});

@@ -1,5 +1,3 @@
-import type { CliContext } from '../../../cli/command.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
 import { ComponentName } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { ReadLogWindow } from '../../../core/restore/points.ts';
@@ -10,6 +8,7 @@ import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import { pause } from '../../../local/timers.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { rdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
 import type { ConfiguredPart } from './parts.ts';
@@ -27,20 +26,19 @@ export const lookAtLog: ReadLogWindow = async (source) =>
 
 /** The ports for a restore of snapshots. */
 export function snapshotPorts(
-  shell: CliContext,
-  loaded: LoadedConfig,
+  ctx: Context,
+  _config: LoadedConfig,
   { node }: PreparedNode,
 ): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
   return {
     lookAtLog,
-    pause: (seconds, signal = shell.signal) => pause(seconds, signal),
+    pause: (seconds, signal = ctx.signal) => pause(seconds, signal),
     ask: async (component, at, queries): Promise<Facts | undefined> => {
       const positions = node.components[ComponentName.parse(component)]?.positions;
       if (positions === undefined) return undefined;
-      const source = await resolvePostgresSource(loaded, positions);
+      const source = await resolvePostgresSource(ctx, positions);
       const moved = { ...source, url: movedTo(source.url, at) };
-      const environment = omitSecretVariables(shell.env, loaded.config);
-      return queryDatabaseFacts(moved, parseConnection(moved).database, queries, { environment });
+      return queryDatabaseFacts(moved, parseConnection(moved).database, queries, { environment: ctx.childEnv });
     },
   };
 }

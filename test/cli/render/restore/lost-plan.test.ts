@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { lostPlanText } from '../../../../src/cli/render/restore/lost-plan.ts';
-import { runbook } from '../../../../src/cli/render/restore/runbook.ts';
+import { formatNetworkPlan } from '../../../../src/cli/render/restore/network-plan.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
+import { formatNetworkRunbook } from '../../../../src/features/restore/plan/runbooks/network.ts';
 
 const at = '2026-12-24T00:00:00.000Z';
 const restore = (node: string) => ({
@@ -31,8 +31,8 @@ const plan = NetworkPlan.parse({
 });
 
 test.each([
-  ['the plan', lostPlanText(plan, 'plans', new Date(at))],
-  ['its page', runbook(plan)],
+  ['the plan', formatNetworkPlan(plan, 'plans', new Date(at))],
+  ['its page', formatNetworkRunbook(plan)],
 ])('%s has every approval before its restore', (_, lines) => {
   for (const { approve = '', apply } of plan.restores) {
     const [first, then] = [approve, apply].map((run) => lines.findIndex((line) => line.trim() === run));

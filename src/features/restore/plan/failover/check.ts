@@ -1,5 +1,3 @@
-import type { CliContext } from '../../../../cli/command.ts';
-import { omitSecretVariables } from '../../../../config/secrets.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { assessFailover, type Successor } from '../../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
@@ -8,11 +6,12 @@ import { describeSource, type PostgresSource, parseDescribedDatabase } from '../
 import { queryPromotionTime } from '../../../../io/postgres/replication/promotion.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';
-import { type Checked, readWaits, withPlannedTime } from '../check-network.ts';
-import { type ConfiguredPart, configuredParts, lawsOf, readingNow, withSnapshot } from '../parts.ts';
-import { configOf, readSurvivor } from '../successors.ts';
+import { type NetworkComparison, readWaits, withPlannedTime } from '../check/network.ts';
+import { type ConfiguredPart, configuredParts, listInvariants, readCurrentPosition, withSnapshot } from '../parts.ts';
 import { findMembers, listWaits } from './duties.ts';
+import { getComponentConfig, readSurvivor } from './successors.ts';
 
 type Move = FailoverPlan['moves'][number];
 
@@ -22,43 +21,47 @@ export interface Promoted extends Pick<ConfiguredPart, 'node' | 'component'>, Pi
   readonly at: number;
 }
 
-export interface CheckedFailover extends Checked {
+export interface CheckedFailover extends NetworkComparison {
   readonly promoted: readonly Promoted[];
 }
 
-interface Waiting {
-  /** Default: that of the ledger. */
+interface WaitOptions {
+  /** Default: the protocol's tolerance. */
   readonly toleranceSeconds?: number | undefined;
-  /** Milliseconds since 1970. A server that hides the time of its promotion gives a later one at each check. */
+  /**
+   * Upper bound for the promotion time, in milliseconds since 1970. A server that hides its promotion time reports a
+   * later one at each check.
+   */
   readonly promotedBy?: number;
 }
 
 /** Reads the databases again after a failover, and compares their positions. */
 export async function checkFailover(
-  shell: CliContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   plan: FailoverPlan,
-  waiting: Waiting = {},
+  options: WaitOptions = {},
 ): Promise<CheckedFailover> {
-  const parts = configuredParts(loaded);
-  const laws = lawsOf(parts);
+  const parts = configuredParts(ctx);
+  const invariants = listInvariants(parts);
   const moves = new Map(plan.moves.map((move) => [move.id, move]));
-  // They come back from a set, which has a plan of its own.
-  const restored = includeReaders(parts, laws, new Set(plan.ahead));
+  // Components that are ahead, and their readers, are restored from a set by a separate plan.
+  const restored = includeReaders(parts, invariants, new Set(plan.ahead));
   const promoted: Promoted[] = [];
   const successors: Successor[] = [];
-  const waits: Checked['waits'][number][] = [];
-  const open = plan.moves.filter(({ id }) => !parts.some((part) => part.id === id)).map(({ id }) => lacking(id));
-  // Readers first, because what survives may go on.
-  for (const id of listAffectedParts(parts, laws, new Set(moves.keys()))) {
+  const waits: NetworkComparison['waits'][number][] = [];
+  const open = plan.moves
+    .filter(({ id }) => !parts.some((part) => part.id === id))
+    .map(({ id }) => describeUnconfigured(id));
+  // Read readers before their sources, because surviving components may still advance.
+  for (const id of listAffectedParts(parts, invariants, new Set(moves.keys()))) {
     const part = parts.find((each) => each.id === id);
     const move = moves.get(id);
     if (part === undefined || restored.has(id)) continue;
     if (move === undefined) {
-      successors.push(await readSurvivor(shell, loaded, part));
+      successors.push(await readSurvivor(ctx, part));
       continue;
     }
-    const found = await lookAt(shell, loaded, part, move, waiting);
+    const found = await inspectPromoted(ctx, part, move, options);
     if (typeof found === 'string') {
       open.push(found);
       continue;
@@ -67,59 +70,66 @@ export async function checkFailover(
     successors.push(found.successor);
     waits.push(...found.waits);
   }
-  const judged = assessFailover(successors, laws);
+  const assessment = assessFailover(successors, invariants);
   return {
-    forks: judged.forks.map(({ text }) => text),
-    open: [...open, ...judged.open.map((each) => `${each.id}: ${each.text}`)],
-    compared: judged.compared,
-    outside: findMembers(successors, [...moves.keys()], laws).map((now) =>
+    forks: assessment.forks.map(({ text }) => text),
+    open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
+    compared: assessment.compared,
+    outside: findMembers(successors, [...moves.keys()], invariants).map((now) =>
       withPlannedTime(
         now,
         plan.outside?.find(({ source }) => source === now.source),
       ),
     ),
-    readers: listReaderSourcePairs(successors, laws).flatMap(([reader, source]) => (moves.has(source) ? [reader] : [])),
+    readers: listReaderSourcePairs(successors, invariants).flatMap(([reader, source]) =>
+      moves.has(source) ? [reader] : [],
+    ),
     waits,
     promoted,
   };
 }
 
-const lacking = (id: string): string => `${id} is in the plan, but not in the config`;
+const describeUnconfigured = (id: string): string => `${id} is in the plan, but not in the config`;
 
-/** What a promoted database says, or why it does not count yet. */
-async function lookAt(
-  shell: CliContext,
-  loaded: LoadedConfig,
+/** Reads a promoted database's position and waits, or returns why it cannot be compared yet. */
+async function inspectPromoted(
+  ctx: Context,
   part: ConfiguredPart,
   { to }: Move,
-  { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: Waiting,
-): Promise<{ readonly since: number; readonly successor: Successor; readonly waits: Checked['waits'] } | string> {
+  { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: WaitOptions,
+): Promise<
+  { readonly since: number; readonly successor: Successor; readonly waits: NetworkComparison['waits'] } | string
+> {
   const { id, node, role, reads, config } = part;
-  const environment = omitSecretVariables(shell.env, loaded.config);
+  const environment = ctx.childEnv;
   try {
-    const source = await sourceAt(loaded, part, to);
+    const source = await findSourceByAddress(ctx, part, to);
     if (source === undefined) return `${id}: the config does not have its new address, ${to}`;
     const since = await queryPromotionTime(source, { environment });
     if (since === undefined) return `${id}: ${to} is not promoted yet`;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
-    const reading = await withSnapshot(source, environment, (ask) => readingNow(part, ledger, ask));
+    const reading = await withSnapshot(source, environment, (query) => readCurrentPosition(part, ledger, query));
     const waits = await readWaits({ waits: listWaits([part]), toleranceSeconds }, part, {
       source,
       environment,
       since: Math.min(since, promotedBy),
     });
-    return { since, waits, successor: { id, node, role, reads, at: shell.clock.now().getTime(), reading } };
+    return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return `${id}: ${error.message}`;
   }
 }
 
-/** The person may have written the standby’s address into the config already, as that of the database. */
-async function sourceAt(loaded: LoadedConfig, part: ConfiguredPart, to: string): Promise<PostgresSource | undefined> {
-  const { postgres, replication } = configOf(part) ?? {};
+/** Finds the config's source with the address `to`: the standby, or the database if the config was already updated. */
+async function findSourceByAddress(
+  ctx: LoadedConfig,
+  part: ConfiguredPart,
+  to: string,
+): Promise<PostgresSource | undefined> {
+  const { postgres, replication } = getComponentConfig(part) ?? {};
   for (const each of [replication?.standby, postgres]) {
-    const source = each && (await resolvePostgresSource(loaded, each, parseDescribedDatabase(to)));
+    const source = each && (await resolvePostgresSource(ctx, each, parseDescribedDatabase(to)));
     if (source !== undefined && describeSource(source) === to) return source;
   }
   return undefined;

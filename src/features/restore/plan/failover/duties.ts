@@ -5,7 +5,7 @@ import { type Invariant, toKnownReading } from '../../../../core/sets/positions.
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { ConfiguredPart } from '../parts.ts';
 
-/** The waits of components that go back. A standby that lacks the last commits has gone back too. */
+/** Lists the waits of components that are rolled back. That includes a standby that is missing the last commits. */
 export const listWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'] =>
   parts.flatMap(({ node, component, role, config }) =>
     (getProtocol(config.protocol).restore.waits ?? [])
@@ -13,8 +13,8 @@ export const listWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'
       .map(({ id, text }) => ({ id, node, component, text })),
   );
 
-/** What a person must do about the commits that the standby of a component may lack. */
-export function listDuties({ id, role, config }: ConfiguredPart, { reading }: Successor): string[] {
+/** Lists what the operator must do about the commits that a component's standby may be missing. */
+export function listFollowUps({ id, role, config }: ConfiguredPart, { reading }: Successor): string[] {
   const { outsideReader } = getProtocol(config.protocol).restore;
   if (outsideReader?.role !== role) return [];
   const counter = toKnownReading(reading)?.counters.find(({ name }) => name === outsideReader.counter);
@@ -28,7 +28,7 @@ export function listDuties({ id, role, config }: ConfiguredPart, { reading }: Su
 export const findMembers = (
   successors: readonly Successor[],
   moved: readonly string[],
-  laws: readonly Invariant[],
+  invariants: readonly Invariant[],
 ): OutsideMembers[] =>
   findOutsideMembers(
     successors.map((each) => ({
@@ -36,5 +36,5 @@ export const findMembers = (
       readings: [each.reading],
       backTo: moved.includes(each.id) ? each : undefined,
     })),
-    laws,
+    invariants,
   );

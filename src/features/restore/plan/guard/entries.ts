@@ -1,43 +1,42 @@
-import type { CliContext } from '../../../../cli/command.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { Instant, NetworkName } from '../../../../core/names.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { appendRestoreEntry } from '../../../../vault/restores.ts';
 import { type LoadedConfig, openSigner } from '../../../shared/config.ts';
-import { userHere } from '../statement.ts';
+import type { BaseContext } from '../../../shared/context.ts';
 
 export interface GuardContext {
-  readonly shell: CliContext;
+  readonly shell: BaseContext;
   readonly loaded: LoadedConfig;
   readonly vault: Vault;
 }
 
 /** Signs and stores an entry that decides which runs of a node are refused. */
 export async function addGuardEntry(
-  { shell, loaded, vault }: GuardContext,
+  { shell: ctx, loaded: configured, vault }: GuardContext,
   entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources'>,
 ): Promise<void> {
-  await appendRestoreEntry(vault, await openSigner(loaded), {
+  await appendRestoreEntry(vault, await openSigner(configured), {
     ...entry,
-    network: NetworkName.parse(loaded.config.network),
-    at: Instant.parse(shell.clock.now().toISOString()),
-    user: userHere(),
-    by: userHere(),
+    network: NetworkName.parse(configured.config.network),
+    at: Instant.parse(ctx.clock.now().toISOString()),
+    user: ctx.actor,
+    by: ctx.actor,
   });
 }
 
 /**
- * A restore goes on without a record: on the day of a loss, the signing key or the right to write may be gone too. Resolves to
- * false after a warning.
+ * Runs `work`. If it fails, warns about `effect` and resolves to false. A restore must continue without its record,
+ * because the signing key or write permission may be lost too.
  */
-export async function warnOnFailure({ warn }: CliContext, effect: string, work: () => Promise<void>): Promise<boolean> {
+export async function warnOnFailure(ctx: BaseContext, effect: string, work: () => Promise<void>): Promise<boolean> {
   try {
     await work();
     return true;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    warn(`${effect}: ${error.message}. ${error.remedy}`);
+    ctx.report({ type: 'warning', message: `${effect}: ${error.message}. ${error.remedy}` });
     return false;
   }
 }

@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path';
-import type { CliContext } from '../../../../cli/command.ts';
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
 import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -8,101 +7,105 @@ import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
+import type { BaseContext, Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import { PlanUnreadable, readPlanToCheck } from '../../plan-file.ts';
-import { configuredParts, lawsOf } from '../parts.ts';
+import { PlanUnreadable, readCheckablePlan } from '../../plan-file.ts';
+import { configuredParts, listInvariants } from '../parts.ts';
 import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
 
-const listGoingBack = ({ parts }: NetworkPlan): PlannedPart[] =>
+const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
   parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time');
 
 /**
- * Refuses the runs of all nodes that go back in the network's plan to which this one belongs. Does nothing for a plan that
- * stands alone, or that is in place already. `file`: that of the node's plan.
+ * Blocks the backups of all nodes that the network plan rolls back. Does nothing for a standalone plan, or one that is
+ * already applied. `file`: the file of the node's plan.
  */
 export async function beginNetworkRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
-  const { shell, vault } = context;
+  const { shell: ctx, vault } = context;
   if (plan.partOf === undefined) return;
-  await warnOnFailure(shell, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
+  await warnOnFailure(ctx, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
     const digest = computePlanDigest(plan);
     const last = (await readRestoreLog(vault, plan.node)).findLast(
       (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
     );
     if (last?.act === 'restored') return;
-    const network = await readNetworkPlan(shell, plan, file);
+    const network = await readNetworkPlan(ctx, plan, file);
     if (network === undefined) {
-      shell.warn(
-        `its ${plan.partOf} is not beside ${file}, so only the backups of ${plan.node} are refused from now on`,
-      );
+      ctx.report({
+        type: 'warning',
+        message: `its ${plan.partOf} is not beside ${file}, so only the backups of ${plan.node} are refused from now on`,
+      });
     }
-    const nodes = network === undefined ? [plan.node] : listGoingBack(network).map(({ node }) => node);
+    const nodes = network === undefined ? [plan.node] : listRolledBackParts(network).map(({ node }) => node);
     const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
     for (const node of new Set(nodes)) {
       if ((await readBackupGuard(vault, node)).unfinished?.planned === plan.createdAt) continue;
       await addGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
-      shell.note(`${node}: its backups are refused until \`restore check\` ends this restore`);
+      ctx.report({
+        type: 'progress',
+        message: `${node}: its backups are refused until \`restore check\` ends this restore`,
+      });
     }
   });
 }
 
 /**
- * Lets runs go on if the network fits. Without `positions` nothing can be compared: then it is enough that every part is
- * restored, since the plan chose states that fit.
+ * Unblocks backups if the network is consistent. Without `positions` nothing can be compared: then it is enough that
+ * every part is restored, since the plan chose consistent states.
  */
 export async function endNetworkRestore(
-  shell: CliContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   plan: NetworkPlan,
   { forks, open }: { readonly forks: readonly string[]; readonly open: readonly string[] },
 ): Promise<void> {
   if (forks.length > 0) return;
-  await warnOnFailure(shell, 'backups of the restored nodes may still be refused', async () => {
-    const vault = await openPlanVault(shell, loaded, plan);
-    const goingBack = listGoingBack(plan);
+  await warnOnFailure(ctx, 'backups of the restored nodes may still be refused', async () => {
+    const vault = await openPlanVault(ctx, ctx, plan);
+    const goingBack = listRolledBackParts(plan);
     if (open.length > 0 && (await countRestored(vault, plan)) < goingBack.length) return;
-    // Also what stays and was compared: an earlier plan, which this one supersedes, may have restored it.
-    const configured = configuredParts(loaded);
+    // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
+    const configured = configuredParts(ctx);
     const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
-    const compared = new Set([...moved, ...listAffectedParts(configured, lawsOf(configured), moved)]);
+    const compared = new Set([...moved, ...listAffectedParts(configured, listInvariants(configured), moved)]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
-    const isMeant = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
-    await endMarkers({ shell, loaded, vault }, nodes, isMeant);
+    const shouldEnd = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
+    await endMarkers({ shell: ctx, loaded: ctx, vault }, nodes, shouldEnd);
   });
 }
 
-/** Lets runs go on if nothing of the network's plan is restored any more. */
+/** Unblocks backups once every restore of the network plan is undone. */
 export async function endUndoneRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
-  const { shell, vault } = context;
+  const { shell: ctx, vault } = context;
   if (plan.partOf === undefined) return;
-  await warnOnFailure(shell, 'backups of the nodes in this restore may still be refused', async () => {
-    const network = await readNetworkPlan(shell, plan, file);
-    // No record shows whether a person has set whole servers back.
+  await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
+    const network = await readNetworkPlan(ctx, plan, file);
+    // No record shows whether the operator has rolled back whole servers.
     if (network === undefined || network.servers !== undefined || (await countRestored(vault, network)) > 0) return;
-    await endMarkers(context, listGoingBack(network), (planned) => planned === plan.createdAt);
+    await endMarkers(context, listRolledBackParts(network), (planned) => planned === plan.createdAt);
   });
 }
 
 async function endMarkers(
   context: GuardContext,
   parts: readonly PlannedPart[],
-  isMeant: (planned: string) => boolean,
+  shouldEnd: (planned: string) => boolean,
 ): Promise<void> {
+  const { shell: ctx, vault } = context;
   for (const node of new Set(parts.map((part) => part.node))) {
-    const { unfinished } = await readBackupGuard(context.vault, node);
-    if (unfinished === undefined || !isMeant(unfinished.planned ?? unfinished.at)) continue;
+    const { unfinished } = await readBackupGuard(vault, node);
+    if (unfinished === undefined || !shouldEnd(unfinished.planned ?? unfinished.at)) continue;
     await addGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
-    context.shell.note(`${node}: the restore has ended, and no longer refuses its backups`);
+    ctx.report({ type: 'progress', message: `${node}: the restore has ended, and no longer refuses its backups` });
   }
 }
 
 /** How many parts the log shows as restored from the plan's sets since it was made, and not undone. */
 async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
   let count = 0;
-  for (const { node, component, choice } of listGoingBack(plan)) {
+  for (const { node, component, choice } of listRolledBackParts(plan)) {
     const last = listComponentRestores(component, await readRestoreLog(vault, node)).findLast(
       ({ undone }) => undone === undefined,
     );
@@ -112,10 +115,10 @@ async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
   return count;
 }
 
-/** Undefined if the node's plan was copied without it. */
-async function readNetworkPlan(shell: CliContext, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
+/** Reads the network plan next to a node's plan. Undefined if the node's plan was copied without it. */
+async function readNetworkPlan(ctx: BaseContext, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
   try {
-    const found = await readPlanToCheck(shell.cwd, join(dirname(file), plan.partOf ?? ''));
+    const found = await readCheckablePlan(ctx.resolvePath('.'), join(dirname(file), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
     return isOwn ? found : undefined;
   } catch (error) {

@@ -1,4 +1,3 @@
-import type { CliContext } from '../../../../cli/command.ts';
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
 import {
@@ -19,7 +18,7 @@ import {
   readCapturedAddresses,
   readNewestManifest,
 } from '../../../backup/source-addresses.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { rdsTargets } from '../../apply/snapshots.ts';
@@ -29,14 +28,17 @@ import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 const UNGUARDED = 'runs do not refuse the replaced databases';
 const MOVING_ACTS = ['restored', 'undone', 'moved'];
 
-/** Records the addresses that a restore has left, once, so that runs refuse them. Resolves to false if that fails. */
+/**
+ * Records the addresses that a restore has replaced, once, so that backups refuse them. Resolves to false if that
+ * fails.
+ */
 export async function recordRestoreMoves(
   context: GuardContext,
   plan: RestorePlan,
   prepared: PreparedNode,
 ): Promise<boolean> {
-  const { shell, loaded, vault } = context;
-  return warnOnFailure(shell, UNGUARDED, async () => {
+  const { shell: ctx, loaded: configured, vault } = context;
+  return warnOnFailure(ctx, UNGUARDED, async () => {
     const digest = computePlanDigest(plan);
     const log = await readRestoreLog(vault, plan.node);
     // A plan that is applied again after another one moves the node again.
@@ -45,53 +47,61 @@ export async function recordRestoreMoves(
     const newest = await readNewestManifest(vault, plan.node);
     const before = {
       guard,
-      configured: listAddresses(loaded.config, prepared),
+      configured: listAddresses(configured.config, prepared),
       captured: newest === undefined ? new Map() : await readCapturedAddresses(vault, newest),
     };
     const isDeployed = prepared.node.fargate !== undefined;
     const sources = [...listRdsMoves(plan, before), ...listDumpMoves(plan, before, isDeployed)];
     if (sources.length === 0) return;
     await addGuardEntry(context, { node: plan.node, act: 'moved', plan: digest, sources });
-    const left = [...new Set(sources.flatMap(({ replaces }) => replaces))].join(', ');
-    if (left === '') return;
-    shell.note(
-      `${plan.node}: backups of ${left} are refused. If the restored database has that name or address, or gets it later, name it in the config and run \`ledgerhold restore resume --node ${plan.node} --reuse-address\``,
-    );
+    const replaced = [...new Set(sources.flatMap(({ replaces }) => replaces))].join(', ');
+    if (replaced === '') return;
+    ctx.report({
+      type: 'progress',
+      message: `${plan.node}: backups of ${replaced} are refused. If the restored database has that name or address, or gets it later, name it in the config and run \`ledgerhold restore resume --node ${plan.node} --reuse-address\``,
+    });
   });
 }
 
-/** Where the node was before the restore: by earlier restores, by the config, and by its newest set. */
-interface Before {
+/** The node's addresses before the restore, according to earlier restores, the config, and its newest set. */
+interface PreviousAddresses {
   readonly guard: BackupGuard;
   readonly configured: Addresses;
   readonly captured: Addresses;
 }
 
-/** The set may be older than the instance in use, so its source is only one of those that are left. The one in use is first. */
-function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: Before): Move[] {
+/**
+ * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
+ * the set's source is only one of them.
+ */
+function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
   return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
     const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
     const earlier = guard.moves.findLast((move) => move.component === component)?.at;
     const named = configured.get(component);
     const isNamedInUse = named !== undefined && findReplacement(guard, component, named) === undefined;
-    const left = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
-    const replaces = left.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
+    const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
     return { component, at, replaces: [...new Set(replaces)] };
   });
 }
 
 /**
- * A dump is restored where the config says, and only a stack can still have another address. A restore to an address that
- * was replaced makes it the node's again.
+ * Lists the addresses that restored dumps replace. A dump is restored to the config's address, so only a deployed stack
+ * can still have another one. Restoring to a replaced address makes it valid again.
  */
-function listDumpMoves(plan: RestorePlan, { guard, configured, captured }: Before, isDeployed: boolean): Move[] {
+function listDumpMoves(
+  plan: RestorePlan,
+  { guard, configured, captured }: PreviousAddresses,
+  isDeployed: boolean,
+): Move[] {
   return plan.components.flatMap(({ component, target }) => {
     const at = configured.get(component);
     if (target.kind !== 'database' || at === undefined) return [];
     const returnsFrom = findReplacement(guard, component, at)?.at;
-    const left = [returnsFrom, isDeployed ? captured.get(component) : undefined];
-    const replaces = left.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    const replaced = [returnsFrom, isDeployed ? captured.get(component) : undefined];
+    const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
     return returnsFrom === undefined && replaces.length === 0
       ? []
       : [{ component, at, replaces: [...new Set(replaces)] }];
@@ -100,14 +110,13 @@ function listDumpMoves(plan: RestorePlan, { guard, configured, captured }: Befor
 
 /** Records the primaries whose standbys have taken over, once, so that runs refuse them if they come back. */
 export async function recordFailoverMoves(
-  shell: CliContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   plan: FailoverPlan,
   promoted: readonly Pick<ConfiguredPart, 'node' | 'component'>[],
 ): Promise<void> {
   if (promoted.length === 0) return;
-  await warnOnFailure(shell, UNGUARDED, async () => {
-    const vault = await openWritableVault(loaded.config.vault, loaded.path);
+  await warnOnFailure(ctx, UNGUARDED, async () => {
+    const vault = await openWritableVault(ctx.config.vault, ctx.path);
     const digest = sha256(toCanonicalBytes(plan));
     for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
       const { moves } = await readBackupGuard(vault, node);
@@ -117,9 +126,12 @@ export async function recordFailoverMoves(
         return move === undefined || isRecorded ? [] : [{ component, at: move.to, replaces: [move.from] }];
       });
       if (sources.length === 0) continue;
-      await addGuardEntry({ shell, loaded, vault }, { node, act: 'moved', plan: digest, sources });
-      const deploy = loaded.config.aws === undefined ? '' : ', and `npx cdk deploy --all` has run';
-      shell.note(`${node}: its backups are refused until the config names the promoted databases${deploy}`);
+      await addGuardEntry({ shell: ctx, loaded: ctx, vault }, { node, act: 'moved', plan: digest, sources });
+      const deploy = ctx.config.aws === undefined ? '' : ', and `npx cdk deploy --all` has run';
+      ctx.report({
+        type: 'progress',
+        message: `${node}: its backups are refused until the config names the promoted databases${deploy}`,
+      });
     }
   });
 }

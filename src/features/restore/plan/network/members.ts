@@ -12,22 +12,22 @@ export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
   readonly node: string;
 }
 
-/** The members that these parts do not include, by what the newest set of each part says. */
+/** Reads the synchronizer members that are not among these parts, according to each part's newest set. */
 export async function readOutsideMembers(
   vault: Vault,
   parts: readonly PlannedPart[],
-  laws: readonly Invariant[],
+  invariants: readonly Invariant[],
 ): Promise<OutsideMembers[]> {
   const unread = parts.map((part) => ({ ...part, readings: [] }));
-  if (findOutsideMembers(unread, laws).length === 0) return [];
+  if (findOutsideMembers(unread, invariants).length === 0) return [];
   const read = await mapConcurrent(parts, async (part) => ({
     ...part,
     readings: [(await readNewestReceipt(vault, part))?.reading],
   }));
-  return findOutsideMembers(read, laws);
+  return findOutsideMembers(read, invariants);
 }
 
-/** It gives only names, so a set that cannot be read does not stop a plan. */
+/** Undefined if the newest set cannot be read. The receipt only supplies names, so that must not stop a plan. */
 export async function readNewestReceipt(vault: Vault, { id, node }: PlannedPart): Promise<EndReceipt | undefined> {
   try {
     const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));

@@ -20,7 +20,7 @@ import { readDocument } from '../../../../vault/documents.ts';
 import { readManifest, toAttestedPosition } from '../../../../vault/manifests.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
-import { candidateOf } from '../choose-set.ts';
+import { toCandidate } from '../choose-set.ts';
 
 export interface SurveyOptions extends VerifySetOptions {
   readonly accept: readonly AcceptableHazard[];
@@ -34,10 +34,10 @@ export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
   place: RdsLocation | undefined,
-): Promise<ReadonlyMap<string, readonly Stored[]>> {
+): Promise<ReadonlyMap<string, readonly StoredSet[]>> {
   const sets = await verifySets({ ...options, depth: 'structure' }, nodes);
   const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
-  const stored = new Map<string, readonly Stored[]>();
+  const stored = new Map<string, readonly StoredSet[]>();
   for (const node of nodes) {
     stored.set(
       node,
@@ -48,14 +48,14 @@ export async function readStoredSets(
 }
 
 /** A set with its finished receipts, by component. */
-export interface Stored {
+export interface StoredSet {
   readonly report: SetReport;
   readonly candidate: Candidate;
   readonly ends: ReadonlyMap<string, EndReceipt>;
 }
 
-async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation | undefined): Promise<Stored> {
-  const candidate = candidateOf(report);
+async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation | undefined): Promise<StoredSet> {
+  const candidate = toCandidate(report);
   const [node = ''] = report.set.split('/');
   const ends = new Map<string, EndReceipt>();
   // A damaged set is not chosen, so its receipts do not count.
@@ -79,7 +79,7 @@ async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation
 
 export interface AgeLimit {
   readonly policy: ChooseSetOptions['policy'];
-  /** It is from the config, and not the ledger's default. */
+  /** True if the limit is from the config, not the protocol's default. */
   readonly isOwnLimit: boolean;
 }
 
@@ -93,42 +93,42 @@ interface Accepted {
   readonly why: string;
 }
 
-export interface JudgedParts {
+export interface AssessedParts {
   readonly parts: readonly Part[];
-  /** By set: its problems that a person has accepted, or that do not count. */
+  /** By set: the hazards that the operator has accepted, or that are waived. */
   readonly accepted: ReadonlyMap<string, readonly Accepted[]>;
-  /** By part: what a person could accept to make more of its sets usable. */
+  /** By part: the hazards that the operator could accept to make more sets usable. */
   readonly acceptable: ReadonlyMap<string, readonly AcceptableHazard[]>;
   /** `<part> <set>` for each state that the age limit does not apply to. */
   readonly ageless: ReadonlySet<string>;
 }
 
-/** Adds the states of its node's sets to each part, newest first, with what speaks against them. */
+/** Adds one state per set of its node to each part, newest first, with any objections to restoring it. */
 export function addSetStates(
   bare: readonly BarePart[],
-  stored: ReadonlyMap<string, readonly Stored[]>,
+  stored: ReadonlyMap<string, readonly StoredSet[]>,
   options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
-): JudgedParts {
-  const { accept, now, to, laws, lost } = options;
+): AssessedParts {
+  const { accept, now, to, laws: invariants, lost } = options;
   const listSets = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
-  const unjudged = bare.map((part) => ({ ...part, states: listSets(part).map((set) => toState(set, part)) }));
+  const unassessed = bare.map((part) => ({ ...part, states: listSets(part).map((set) => toState(set, part)) }));
   const accepted = new Map<string, readonly Accepted[]>();
   const acceptable = new Map<string, readonly AcceptableHazard[]>();
   const ageless = new Set<string>();
-  const judge = (part: BarePart, set: Stored): State => {
+  const assessSet = (part: BarePart, set: StoredSet): State => {
     const state = toState(set, part);
     const { id } = set.candidate;
     const candidate = {
       ...set.candidate,
-      isAgeless: !part.isOwnLimit && isAgeless(part, state, { parts: unjudged, laws, lost }),
+      isAgeless: !part.isOwnLimit && isAgeless(part, state, { parts: unassessed, laws: invariants, lost }),
     };
-    const wish = { now, policy: part.policy, ...(to && { to }) };
-    const found = listObjections(candidate, wish);
+    const criteria = { now, policy: part.policy, ...(to && { to }) };
+    const found = listObjections(candidate, criteria);
     const allowed = found.flatMap(({ hazard, why }) =>
       accept.filter((each) => each === hazard).map((each) => ({ hazard: each, why })),
     );
     const against = found.filter(({ hazard }) => !allowed.some((each) => each.hazard === hazard));
-    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaived(candidate, wish)];
+    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaived(candidate, criteria)];
     accepted.set(id, [...new Map(all.map((each) => [each.hazard, each])).values()]);
     if (candidate.isAgeless) ageless.add(`${part.id} ${id}`);
     if (against.length === 0) return state;
@@ -139,13 +139,13 @@ export function addSetStates(
   };
   const parts = bare.map((part): Part => {
     const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
-    const states = [...part.states, ...listSets(part).map((set) => judge(part, set))];
+    const states = [...part.states, ...listSets(part).map((set) => assessSet(part, set))];
     return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };
   });
   return { parts, accepted, acceptable, ageless };
 }
 
-function toState({ candidate, ends }: Stored, { component, role }: BarePart): State {
+function toState({ candidate, ends }: StoredSet, { component, role }: BarePart): State {
   const choice = { kind: 'set', set: candidate.id } as const;
   const end = ends.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };

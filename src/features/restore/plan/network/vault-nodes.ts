@@ -1,4 +1,3 @@
-import type { CliContext } from '../../../../cli/command.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Candidate } from '../../../../core/restore/choose-set.ts';
 import type { Part } from '../../../../core/restore/fit.ts';
@@ -19,25 +18,28 @@ import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { listManifestSeqs, listVaultNodes, readManifest } from '../../../../vault/manifests.ts';
 import { readRestoreEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
+import { formatPlanCommand } from '../commands.ts';
 import { configuredParts, readAgeLimit } from '../parts.ts';
-import { formatPlanCommand, type SetPlanFlags } from '../plan-of-set.ts';
 import { type PlannedPart, readNewestReceipt } from './members.ts';
-import { addSetStates, type BarePart, type JudgedParts, readStoredSets, type SurveyOptions } from './stored-sets.ts';
+import { type AssessedParts, addSetStates, type BarePart, readStoredSets, type SurveyOptions } from './stored-sets.ts';
 
 /** A database that the newest manifest of a node has. */
 export interface VaultPart extends BarePart {
   readonly network: string;
-  /** The laws of its ledger. */
+  /** The invariants of its protocol. */
   readonly laws: readonly Invariant[];
 }
 
-/** The databases of these nodes by their newest manifests, for ledgers whose nodes depend on each other. */
+/**
+ * Reads the databases of these nodes from their newest manifests. Only for protocols whose nodes depend on each other.
+ */
 export async function readVaultParts(vault: Vault, nodes: readonly string[]): Promise<VaultPart[]> {
   const found = await mapConcurrent(nodes, (node) => readNodeParts(vault, node));
   return found.flat();
 }
 
-/** Passes over manifests that are damaged, or of a ledger that this version does not know. */
+/** Skips manifests that are damaged, or of a protocol that this version does not know. */
 async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
   for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
     try {
@@ -73,38 +75,42 @@ function toParts(node: string, { network, protocol, components }: Manifest): Vau
     }));
 }
 
-export const listLaws = (parts: readonly VaultPart[]): Invariant[] => [...new Set(parts.flatMap(({ laws }) => laws))];
+export const listVaultInvariants = (parts: readonly VaultPart[]): Invariant[] => [
+  ...new Set(parts.flatMap(({ laws }) => laws)),
+];
 
 /** The sets of the nodes that a plan restores, and of the nodes that only the vault knows. */
-export interface VaultNetwork extends JudgedParts {
+export interface VaultNetwork extends AssessedParts {
   readonly laws: readonly Invariant[];
   readonly sets: SetComparison;
-  /** The nodes that are not in the config, those that others read from first. */
+  /** The nodes that are not in the config, sources before their readers. */
   readonly others: readonly string[];
 }
 
 /**
- * `lost`: nodes, or databases as `node/component`. `chosen`: the sets that other lost nodes come back from. Undefined if
- * their ledger does not compare different nodes.
+ * Reads the sets that a restore of `lost` must be consistent with. `lost`: nodes, or databases as `node/component`.
+ * `chosen`: the sets already planned for other lost nodes. Undefined if the protocol does not compare nodes.
  */
-export async function surveyVault(
+export async function readVaultNetwork(
   lost: readonly string[],
-  loaded: LoadedConfig | undefined,
+  ctx: LoadedConfig | undefined,
   options: SurveyOptions,
   chosen: readonly string[] = [],
 ): Promise<VaultNetwork | undefined> {
   const { vault, publicKeys } = options;
   const names = [...new Set(lost.map((name) => name.split('/')[0] ?? ''))];
-  const own = await readVaultParts(vault, names);
-  if (own.length === 0) return undefined;
-  const configured = loaded !== undefined && loaded.config.network === own[0]?.network ? configuredParts(loaded) : [];
+  const lostParts = await readVaultParts(vault, names);
+  if (lostParts.length === 0) return undefined;
+  const configured = ctx !== undefined && ctx.config.network === lostParts[0]?.network ? configuredParts(ctx) : [];
   const isOther = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
   const outside = await readVaultParts(vault, (await listVaultNodes(vault)).filter(isOther));
-  const all = [...own, ...(await omitRenamed(vault, outside, [...own, ...configured]))];
-  const laws = listLaws(all);
-  const lostIds = new Set(own.filter(({ id, node }) => lost.includes(id) || lost.includes(node)).map(({ id }) => id));
-  const counting = listAffectedParts(all, laws, lostIds);
-  const nodes = new Set([...names, ...all.filter(({ id }) => counting.includes(id)).map(({ node }) => node)]);
+  const all = [...lostParts, ...(await omitRenamed(vault, outside, [...lostParts, ...configured]))];
+  const laws = listVaultInvariants(all);
+  const lostIds = new Set(
+    lostParts.filter(({ id, node }) => lost.includes(id) || lost.includes(node)).map(({ id }) => id),
+  );
+  const affected = listAffectedParts(all, laws, lostIds);
+  const nodes = new Set([...names, ...all.filter(({ id }) => affected.includes(id)).map(({ node }) => node)]);
   const logs = new Map(
     await mapConcurrent([...nodes], async (node) => [node, await readRestoreEntries(vault, node, publicKeys)] as const),
   );
@@ -115,16 +121,19 @@ export async function surveyVault(
     const history = { restored: listComponentRestores(part.component, log), fitted: listFitTimes(part.component, log) };
     return [{ ...part, ...history, ...(config && readAgeLimit(config)) }];
   });
-  const stored = await readStoredSets(nodes, options, loaded?.config.aws);
+  const stored = await readStoredSets(nodes, options, ctx?.config.aws);
   const findChosen = ({ node }: Part) => chosen.find((set) => set.startsWith(`${node}/`));
   const alsoLost = bare.filter((part) => findChosen(part) !== undefined).map(({ id }) => id);
-  const judged = addSetStates(bare, stored, { ...options, laws, lost: new Set([...lostIds, ...alsoLost]) });
-  const parts = judged.parts.map((part) => keepOnlySet(part, findChosen(part)));
+  const assessed = addSetStates(bare, stored, { ...options, laws, lost: new Set([...lostIds, ...alsoLost]) });
+  const parts = assessed.parts.map((part) => keepOnlySet(part, findChosen(part)));
   const sets = compareSets(parts, laws);
-  return { ...judged, parts, laws, sets, others: sets.nodes.filter(isOther) };
+  return { ...assessed, parts, laws, sets, others: sets.nodes.filter(isOther) };
 }
 
-/** A database that got another name in the config leaves its last sets behind, and every newer reader is ahead of those. */
+/**
+ * Drops databases that were renamed in the config: their last sets remain in the vault, and every newer reader is ahead
+ * of those.
+ */
 async function omitRenamed(
   vault: Vault,
   parts: readonly VaultPart[],
@@ -141,7 +150,7 @@ async function omitRenamed(
   });
 }
 
-/** The states of its other sets stay, because they show what it has gone through. */
+/** Makes `set` the part's only usable state. The other states stay listed, because they show the part's history. */
 function keepOnlySet(part: Part, set: string | undefined): Part {
   if (set === undefined) return part;
   const states = part.states.map((state) => {
@@ -151,12 +160,12 @@ function keepOnlySet(part: Part, set: string | undefined): Part {
   return { ...part, states };
 }
 
-/** The sets that the plans for the other nodes choose, as far as they come before `node`. */
+/** Chooses the sets that plans for the other nodes would use, for the nodes that start before `node`. */
 function chooseSourceSets({ sets, others }: VaultNetwork, node: string): string[] {
   return sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
 }
 
-/** What the comparison says about each set of a node. `only`: the one component that is restored. */
+/** Compares each set of a node with the other nodes' sets. `only`: the one component that is restored. */
 export function compareCandidates(
   network: VaultNetwork,
   node: string,
@@ -186,7 +195,7 @@ export interface OtherNode {
   readonly conflicts: readonly string[];
 }
 
-/** Holds the planned sets and points in time against the sets of the nodes that only the vault knows. */
+/** Compares the planned sets and points in time with the sets of nodes that are only in the vault. */
 export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices: PlannedChoices): OtherNode[] {
   const sets = compareSets(
     parts.map((part) => addPlannedPoint(part, choices)),
@@ -203,25 +212,24 @@ export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices
   });
 }
 
-/** The same for a plan of the network, as its cautions. */
-export async function compareWithVault(
-  shell: CliContext,
-  flags: SetPlanFlags,
-  loaded: LoadedConfig,
+/** Returns the result of `compareOtherNodes` as the cautions of a network plan. */
+export async function listOtherNodeCautions(
+  ctx: Context,
+  identity: string | undefined,
   choices: PlannedChoices,
   options: SurveyOptions,
 ): Promise<NetworkPlan['cautions']> {
-  const network = await surveyVault([...choices.keys()], loaded, options);
+  const network = await readVaultNetwork([...choices.keys()], ctx, options);
   if (network === undefined) return [];
-  const given = { ...flags, accept: options.accept, vault: options.vault.url };
+  const commandOptions = { identity, accept: options.accept, vault: options.vault.url };
   return compareOtherNodes(network, choices).map((other) => ({
     kind: 'node',
     about: other.node,
-    text: describeOtherNode(other, (set) => formatPlanCommand(shell, given, set)),
+    text: describeOtherNode(other, (set) => formatPlanCommand(ctx, commandOptions, set)),
   }));
 }
 
-/** One sentence for a person. `planCommand` makes the plan for a set. */
+/** Says in one sentence which set another node must use. `planCommand` formats the command that plans a set. */
 export function describeOtherNode({ node, set, conflicts }: OtherNode, planCommand: (set: string) => string): string {
   if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable set of it`;
   const newest = conflicts.length === 0 ? '' : ` In its newest set, ${conflicts.join('; ')}.`;

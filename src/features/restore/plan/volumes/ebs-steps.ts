@@ -9,25 +9,34 @@ export interface LostEbsVolume {
   readonly old: string;
   /** `snap-…` */
   readonly snapshot: string;
-  /** Its components, for people. */
+  /** The components on the volume, for display. */
   readonly components: readonly string[];
   /** Whether it has the files of a PostgreSQL server. */
   readonly isServer: boolean;
   /** Where the commands keep the id of the new volume. */
   readonly file: string;
-  /** For the new volume: EC2 makes no second one for the same token. */
+  /** Idempotency token: EC2 creates only one volume per token. */
   readonly token: string;
-  /** For people who see both volumes. */
+  /** The new volume's Name tag, which tells it from the old one. */
   readonly name: string;
 }
 
 /**
- * The commands for a person whose node is stopped, in order. The old volume is kept, and is detached only when the new one is
- * there.
+ * Builds the commands that replace a stopped node's volume, in order. The old volume is kept, and is detached only once
+ * the new one exists.
  */
-export function ebsSteps({ volume, old, snapshot, components, isServer, file, token, name }: LostEbsVolume): Command[] {
+export function buildEbsSteps({
+  volume,
+  old,
+  snapshot,
+  components,
+  isServer,
+  file,
+  token,
+  name,
+}: LostEbsVolume): Command[] {
   const { region, zone, key, instance, device } = volume;
-  const ec2 = (words: string) => `aws ec2 ${words} --region ${region}`;
+  const formatEc2Command = (args: string) => `aws ec2 ${args} --region ${region}`;
   const made = `"$(cat ${quoteShellArg(file)})"`;
   const tag = quoteShellArg(JSON.stringify([{ ResourceType: 'volume', Tags: [{ Key: 'Name', Value: name }] }]));
   const create = [
@@ -52,21 +61,27 @@ export function ebsSteps({ volume, old, snapshot, components, isServer, file, to
           },
         ]),
     {
-      run: ec2(`wait snapshot-completed --snapshot-ids ${snapshot}`),
+      run: formatEc2Command(`wait snapshot-completed --snapshot-ids ${snapshot}`),
       why: 'see that the snapshot is there. If this fails, go no further: choose another set',
     },
-    { run: `${ec2(create)} > ${quoteShellArg(file)}`, why: `make the volume from its snapshot, in ${zone}` },
-    { run: ec2(`wait volume-available --volume-ids ${made}`), why: 'wait for it' },
     {
-      run: ec2(`detach-volume --volume-id ${old} --instance-id ${instance}`),
+      run: `${formatEc2Command(create)} > ${quoteShellArg(file)}`,
+      why: `make the volume from its snapshot, in ${zone}`,
+    },
+    { run: formatEc2Command(`wait volume-available --volume-ids ${made}`), why: 'wait for it' },
+    {
+      run: formatEc2Command(`detach-volume --volume-id ${old} --instance-id ${instance}`),
       why: 'the old volume is kept. If it is gone, leave out this line and the next',
     },
-    { run: ec2(`wait volume-available --volume-ids ${old}`), why: 'wait until it is unmounted and detached' },
     {
-      run: ec2(`attach-volume --volume-id ${made} --instance-id ${instance} --device ${device}`),
+      run: formatEc2Command(`wait volume-available --volume-ids ${old}`),
+      why: 'wait until it is unmounted and detached',
+    },
+    {
+      run: formatEc2Command(`attach-volume --volume-id ${made} --instance-id ${instance} --device ${device}`),
       why: `if ${instance} is gone, name its successor, which must be in ${zone}`,
     },
-    { run: ec2(`wait volume-in-use --volume-ids ${made}`), why: 'wait until it is attached' },
+    { run: formatEc2Command(`wait volume-in-use --volume-ids ${made}`), why: 'wait until it is attached' },
     {
       run: `# in the config, replace ${old} by the id in ${quoteShellArg(file)}`,
       why: 'the next backups must take the new volume, and refuse the old one',

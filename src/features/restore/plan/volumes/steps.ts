@@ -6,13 +6,13 @@ import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.t
 import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
 import { listFetchedComponents } from '../../../../protocols/registry.ts';
 import { databaseVolumes, volumesOf } from '../../../backup/own-snapshots.ts';
-import { ebsSteps } from './ebs-steps.ts';
+import { buildEbsSteps } from './ebs-steps.ts';
 
 /**
- * Adds the steps that make volumes from their snapshots, before the databases are proved. `fetch`: the command that writes what
- * the set has of a component to a file.
+ * Adds the steps that create volumes from their snapshots, before the databases are verified. `fetch` formats the
+ * command that writes a component's artifact to a file.
  */
-export function withVolumes(
+export function addVolumeSteps(
   plan: RestorePlan,
   manifest: Manifest,
   node: SetNode | undefined,
@@ -22,35 +22,48 @@ export function withVolumes(
   const steps = [...bySnapshot].map(([snapshot, parts], at) => {
     const components = parts.map(({ component }) => component);
     const [component = ''] = components;
-    if (snapshot === undefined) return { looks: [], changes: [] };
+    if (snapshot === undefined) return { checks: [], changes: [] };
     const isServer = manifest.facts[`${component}.server`] !== undefined;
     const ebs = parseEbsSnapshotId(snapshot);
     const volume = findEbsVolume(manifest, component);
     if (ebs !== undefined && volume !== undefined) {
       const file = `${component}-volume-${manifest.seq}.txt`;
       const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };
-      const old = ebsNow(node, components, volume.region) ?? volume.id;
-      return parted(ebsSteps({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }), ebs.snapshot);
+      const old = findCurrentEbsVolume(node, components, volume.region) ?? volume.id;
+      return splitAfterSnapshotCheck(
+        buildEbsSteps({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }),
+        ebs.snapshot,
+      );
     }
     const [namespace = '', claim = ''] = manifest.facts[`${component}.${CLAIM_FACT}`]?.split('/') ?? [];
     const [, name = ''] = snapshot.split('/');
     const file = `${component}-claim-${manifest.seq}.json`;
-    const place = { namespace, claim, context: contextOf(node, namespace, claim), snapshot: name };
-    return parted(buildVolumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }), name);
+    const place = { namespace, claim, context: findKubeContext(node, namespace, claim), snapshot: name };
+    return splitAfterSnapshotCheck(
+      buildVolumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }),
+      name,
+    );
   });
-  // Nothing may be replaced before the snapshots of all volumes were seen.
-  const ordered = [...steps.flatMap(({ looks }) => looks), ...steps.flatMap(({ changes }) => changes)];
+  // Check that all snapshots exist before any volume is replaced.
+  const ordered = [...steps.flatMap(({ checks }) => checks), ...steps.flatMap(({ changes }) => changes)];
   return { ...plan, deployment: { ...plan.deployment, stop: [...plan.deployment.stop, ...ordered] } };
 }
 
-/** A volume's commands up to the one that looks for its snapshot, which is the first to name it, and those after it. */
-function parted(steps: readonly Command[], snapshot: string): Readonly<Record<'looks' | 'changes', Command[]>> {
+/** Splits a volume's commands after the one that checks its snapshot, which is the first to name it. */
+function splitAfterSnapshotCheck(
+  steps: readonly Command[],
+  snapshot: string,
+): Readonly<Record<'checks' | 'changes', Command[]>> {
   const seen = steps.findIndex(({ run }) => run.includes(snapshot)) + 1;
-  return { looks: steps.slice(0, seen), changes: steps.slice(seen) };
+  return { checks: steps.slice(0, seen), changes: steps.slice(seen) };
 }
 
-/** The id of their volume, as the config names it now: since the capture, a restore may have replaced it. */
-function ebsNow(node: SetNode | undefined, components: readonly string[], region: string): string | undefined {
+/** Finds the components' current volume id in the config: a restore may have replaced the volume since the capture. */
+function findCurrentEbsVolume(
+  node: SetNode | undefined,
+  components: readonly string[],
+  region: string,
+): string | undefined {
   if (node === undefined) return undefined;
   const fetched = listFetchedComponents(node).map(({ component, volume }) => [component, volume] as const);
   const [, now] = [...fetched, ...databaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
@@ -58,7 +71,7 @@ function ebsNow(node: SetNode | undefined, components: readonly string[], region
 }
 
 /** The kubeconfig's context of a claim, as the config names it now. */
-function contextOf(node: SetNode | undefined, namespace: string, claim: string): string | undefined {
+function findKubeContext(node: SetNode | undefined, namespace: string, claim: string): string | undefined {
   const configured = node === undefined ? [] : volumesOf(node);
   const found = configured.find((each) => 'claim' in each && each.namespace === namespace && each.claim === claim);
   return found !== undefined && 'claim' in found ? found.context : undefined;

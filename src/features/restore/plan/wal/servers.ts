@@ -1,10 +1,9 @@
-import type { CliContext } from '../../../../cli/command.ts';
 import type { ComponentConfig } from '../../../../config/nodes.ts';
-import { omitSecretVariables } from '../../../../config/secrets.ts';
 import { splitShellWords } from '../../../../io/postgres/shell-words.ts';
 import { type Archive, readArchive } from '../../../../io/postgres/wal/archive.ts';
 import { openBackrest, type Stanza } from '../../../../io/postgres/wal/backrest.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
 
 /** A server whose log pgBackRest archives, as the config names it. */
 export interface ArchivedServer extends Stanza {
@@ -21,9 +20,9 @@ export function archivedServer(
   return { ...postgres.pgbackrest, via: postgres.via === undefined ? [] : splitShellWords(postgres.via) };
 }
 
-/** Machines may use the same name for different servers. */
+/** Identifies a server. Includes `via`, because different machines may use the same stanza name. */
 export const serverKey = ({ stanza, via }: Stanza): string => [...via, stanza].join(' ');
 
-/** Rejects with `ArchiveUnusable`. */
-export const archiveOf = (shell: CliContext, { config }: LoadedConfig, server: Stanza): Promise<Archive> =>
-  readArchive(openBackrest(server, omitSecretVariables(shell.env, config)));
+/** Reads what pgBackRest has archived of a server. Rejects with `ArchiveUnusable`. */
+export const archiveOf = (ctx: Context, _config: LoadedConfig, server: Stanza): Promise<Archive> =>
+  readArchive(openBackrest(server, ctx.childEnv));

@@ -1,25 +1,28 @@
 import { isNativeError } from 'node:util/types';
-import { defineError } from '../../../core/errors.ts';
-import type { Gone } from '../../../core/replication/failover.ts';
-import type { Statement } from '../../../core/restore/takeover.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { describeSource, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { type IdlePrimary, readIdlePrimary } from '../../../io/postgres/replication/standby.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { defineError } from '../../../../core/errors.ts';
+import type { Gone } from '../../../../core/replication/failover.ts';
+import type { Statement } from '../../../../core/restore/takeover.ts';
+import { CaptureFailed } from '../../../../core/sets/receipts.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import { type IdlePrimary, readIdlePrimary } from '../../../../io/postgres/replication/standby.ts';
+import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../../io/postgres/tools.ts';
 
-/** Two servers would go on with the same history. */
+/** An old primary may still accept writes, so promoting its standby would fork the history. */
 export const OldServerActive = defineError('OldServerActive', 'refused', (found: readonly string[]) => [
   `the old servers are not proven to be gone: ${found.join('; ')}`,
   'Stop what is connected, or the servers themselves. If one cannot be reached, see that it is off and stays off, and repeat ' +
     'the command with --fenced --because REASON.',
 ]);
 
-/** What an old server shows. `why`: it may still write. */
+/** The state of an old primary. `why` is the reason that it may still write. */
 export type OldServer = { readonly gone: Gone; readonly idle?: IdlePrimary } | { readonly why: string };
 
-/** Whether programs can still write to a database. A person's word counts only if its server does not answer. */
-export async function lookAtOld(
+/**
+ * Checks whether clients can still write to a database. The operator's statement only counts if the server is
+ * unreachable.
+ */
+export async function inspectOldServer(
   source: PostgresSource,
   statement: Statement | undefined,
   options: ToolOptions,
@@ -27,8 +30,8 @@ export async function lookAtOld(
   const where = describeSource(source);
   try {
     const connection = parseConnection(source);
-    const visitors = await visitorsOf(source, options);
-    if (visitors.length > 0) return { why: `${where} is in use by ${visitors.join(', ')}` };
+    const clients = await listConnectedClients(source, options);
+    if (clients.length > 0) return { why: `${where} is in use by ${clients.join(', ')}` };
     return { gone: { kind: 'idle' }, idle: await readIdlePrimary(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
@@ -41,7 +44,7 @@ export async function lookAtOld(
   }
 }
 
-const visitorsOf = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
+const listConnectedClients = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
   withDatabaseServer(source, options, async (server) =>
     (await server.listClients(parseConnection(source).database)).map(({ text }) => text),
   );

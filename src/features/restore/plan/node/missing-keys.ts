@@ -1,27 +1,24 @@
-import type { CliContext } from '../../../cli/command.ts';
-import type { SetNode } from '../../../config/nodes.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
-import { formatSetId } from '../../../core/names.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getSetKeyFingerprints } from '../../../core/rotation/node-keys.ts';
-import type { Facts } from '../../../core/sets/facts.ts';
-import type { Vault } from '../../../core/vault.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { KEY_QUERIES, readNodeKeys } from '../../../protocols/canton/keys.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
-import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { askedOr } from '../../backup/in-progress.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
-import { preparedNode, withSnapshot } from './parts.ts';
+import type { SetNode } from '../../../../config/nodes.ts';
+import { formatSetId } from '../../../../core/names.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { getSetKeyFingerprints } from '../../../../core/rotation/node-keys.ts';
+import type { Facts } from '../../../../core/sets/facts.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import type { PostgresSource } from '../../../../io/postgres/connection.ts';
+import { KEY_QUERIES, readNodeKeys } from '../../../../protocols/canton/keys.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
+import { askedOr } from '../../../backup/in-progress.ts';
+import type { Context } from '../../../shared/context.ts';
+import { prepareStoppedNode, withSnapshot } from '../parts.ts';
 
 /**
- * The private keys that a planned set lacks, and that the node's newest set or its databases have. One line for each
- * component. Databases that do not answer are left out: they may be the reason for the restore.
+ * Describes the private keys that the node's newest set or its databases have, but the planned set does not. One line
+ * per component. Skips unreachable databases: they may be the reason for the restore.
  */
-export async function keysSince(
-  shell: CliContext,
+export async function describeMissingKeys(
+  ctx: Context,
   { seq, components }: Pick<RestorePlan, 'seq' | 'components'>,
-  loaded: LoadedConfig,
   node: SetNode,
   vault: Vault,
 ): Promise<string[]> {
@@ -32,9 +29,8 @@ export async function keysSince(
     return held === undefined ? [] : [{ component, held }];
   });
   if (named.length === 0) return [];
-  const now = await keysInDatabases(
-    shell,
-    loaded,
+  const now = await queryCurrentKeys(
+    ctx,
     node,
     vault,
     named.map(({ component }) => component),
@@ -53,24 +49,23 @@ export async function keysSince(
   });
 }
 
-async function keysInDatabases(
-  shell: CliContext,
-  loaded: LoadedConfig,
+async function queryCurrentKeys(
+  ctx: Context,
   node: SetNode,
   vault: Vault,
   components: readonly string[],
 ): Promise<ReadonlyMap<string, readonly string[]>> {
-  const environment = omitSecretVariables(shell.env, loaded.config);
+  const environment = ctx.childEnv;
   const { answer: databases } = await askedOr(
-    async () => (await preparedNode(loaded, node, vault)).databases,
+    async () => (await prepareStoppedNode(ctx, node, vault)).databases,
     new Map<string, PostgresSource>(),
   );
   const found = new Map<string, readonly string[]>();
   await mapConcurrent(components, async (component) => {
     const source = databases.get(component);
     if (source === undefined) return;
-    const ask = () => withSnapshot(source, environment, (each) => each(KEY_QUERIES));
-    const { answer: facts } = await askedOr<Facts | undefined>(ask, undefined);
+    const query = () => withSnapshot(source, environment, (each) => each(KEY_QUERIES));
+    const { answer: facts } = await askedOr<Facts | undefined>(query, undefined);
     const keys = facts && readNodeKeys(facts);
     if (keys !== undefined) found.set(component, keys.keys);
   });

@@ -1,13 +1,13 @@
-import { mapSettingsToRegion, NamesMissing } from '../../../core/restore/other-region.ts';
-import type { SnapshotCopy } from '../../../core/snapshots/copies.ts';
-import type { SnapshotReference } from '../../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { findUsableSnapshots, readSnapshotCopy, type UsableSnapshot } from '../../../vault/copies/usable-copy.ts';
-import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
+import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
+import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
+import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { findUsableSnapshots, readSnapshotCopy, type UsableSnapshot } from '../../../../vault/copies/usable-copy.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 
-/** The snapshots of a set that a plan restores from copies, and what to know about each, by component. */
-export interface FromCopies {
+/** The snapshots that a plan restores from copies, and notes for the operator, by component. */
+export interface RegionCopies {
   readonly snapshots: ReadonlyMap<string, SnapshotReference>;
   readonly notes: Readonly<Record<string, string[]>>;
 }
@@ -16,32 +16,32 @@ export interface FromCopies {
  * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
  * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
-export async function fromCopies(
+export async function findRegionCopies(
   { config }: LoadedConfig,
   vault: Vault,
   manifest: StoredManifest,
-): Promise<FromCopies> {
+): Promise<RegionCopies> {
   const { aws } = config;
   if (aws === undefined) return { snapshots: new Map(), notes: {} };
   const names = config.restore?.otherRegion;
-  const copiesIn = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
+  const listCopies = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
     (await findUsableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
   const { snapshots } = await findUsableSnapshots(vault, manifest, aws);
   const copies = snapshots.filter(({ isCopy }) => isCopy);
-  const unnamedIn = (all: readonly UsableSnapshot[]) =>
+  const listUnnamed = (all: readonly UsableSnapshot[]) =>
     all.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
-  if (unnamedIn(copies).length > 0) {
+  if (listUnnamed(copies).length > 0) {
     const all = [...copies];
     for (const { name } of config.nodes) {
       const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-      if (newest !== undefined) all.push(...(await copiesIn(newest)));
+      if (newest !== undefined) all.push(...(await listCopies(newest)));
     }
-    throw new NamesMissing(aws.region, unnamedIn(all));
+    throw new NamesMissing(aws.region, listUnnamed(all));
   }
   const notes: [component: string, notes: string[]][] = [];
   for (const each of snapshots) {
     const { component } = each;
-    notes.push([component, noteOn(each, await readSnapshotCopy(vault, manifest, component), aws.region)]);
+    notes.push([component, describeCopy(each, await readSnapshotCopy(vault, manifest, component), aws.region)]);
   }
   return {
     snapshots: new Map(
@@ -54,7 +54,7 @@ export async function fromCopies(
   };
 }
 
-function noteOn({ isCopy, snapshot }: UsableSnapshot, copy: SnapshotCopy | undefined, region: string): string[] {
+function describeCopy({ isCopy, snapshot }: UsableSnapshot, copy: SnapshotCopy | undefined, region: string): string[] {
   if (isCopy) return [`a copy in ${region}, encrypted with ${snapshot.kmsKey}; the restored database keeps that key`];
   if (copy === undefined) return [];
   const [, , , elsewhere, account] = copy.arn.split(':');

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { nodeRunbook } from '../../../../src/cli/render/restore/node-runbook.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { DrillRecord } from '../../../../src/core/sets/drill.ts';
+import { formatNodeRunbook } from '../../../../src/features/restore/plan/runbooks/node.ts';
 
 const digest = '0'.repeat(64);
 const at = '2026-11-21T08:00:00.000Z';
@@ -72,7 +72,7 @@ test('the night of one node has its commands in order, and the times of the last
     steps: [{ name: 'restore app', milliseconds: 720_000, outcome: 'passed', text: '9 GB' }],
   });
   const undo = 'ledgerhold restore apply plan.json --fenced --undo';
-  const lines = nodeRunbook({
+  const lines = formatNodeRunbook({
     planned: { ...planned, drill, approve: 'ledgerhold restore approve plan.json' },
     undo,
   });
@@ -102,14 +102,14 @@ test('the night of one node has its commands in order, and the times of the last
 
 test('what would fork the network comes first', () => {
   const misfits = ['sync/sequencer: it is 3 s behind bank/participant'];
-  const lines = nodeRunbook({ planned: { ...planned, misfits }, undo: undefined });
+  const lines = formatNodeRunbook({ planned: { ...planned, misfits }, undo: undefined });
   const [title, warning, ...rest] = lines.slice(lines.indexOf('## Do not')).filter((line) => line !== '');
   expect([title, rest[0]]).toEqual(['## Do not', `- ${misfits[0]}`]);
   expect(warning).toContain('--lost bank');
 });
 
 test('without a drill and a second person, the page says what is unknown, and asks nobody', () => {
-  const lines = nodeRunbook({ planned, undo: undefined });
+  const lines = formatNodeRunbook({ planned, undo: undefined });
   expect(titles(lines)).not.toContain('## 3. Let somebody approve it');
   expect(lines.join('\n')).toContain('No drill has passed yet');
 });

@@ -3,13 +3,13 @@ import { describeOutsideMembers, type OutsideMembers } from '../../../../core/se
 import type { Vault } from '../../../../core/vault.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
+import { type PlannedPart, readOutsideMembers } from '../network/members.ts';
 import { configuredParts } from '../parts.ts';
-import { type PlannedPart, readOutsideMembers } from './members.ts';
 
-/** The members that the plan for one node leaves to their own operators. */
+/** Reads the members that a single-node plan does not cover. Their own operators must check them. */
 export function readMembersOutsidePlan(
   vault: Vault,
-  loaded: LoadedConfig | undefined,
+  ctx: LoadedConfig | undefined,
   plan: RestorePlan,
   { proof }: VerifiedSet,
 ): Promise<OutsideMembers[]> {
@@ -22,7 +22,7 @@ export function readMembersOutsidePlan(
     };
     return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
   });
-  const staying = (loaded === undefined ? [] : configuredParts(loaded)).filter(
+  const staying = (ctx === undefined ? [] : configuredParts(ctx)).filter(
     ({ id }) => !restored.some((part) => part.id === id),
   );
   return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);

@@ -1,64 +1,66 @@
-import type { CliContext } from '../../../cli/command.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { getDatabaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { formatPasswordHint, parseCreatedRole } from '../../../io/postgres/dumps/entry-sql.ts';
-import { quoteIdentifier } from '../../../io/postgres/quote.ts';
-import { findMissingOwnership, listPreflightItems } from '../../../io/postgres/restores/preflight.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
-import { mapConcurrent } from '../../../vault/concurrency.ts';
-import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import { getNode, type LoadedConfig } from '../../shared/config.ts';
-import { prepareNode } from '../../shared/nodes.ts';
-import { restoreSources } from './sources.ts';
+import { LedgerholdError } from '../../../../core/errors.ts';
+import type { LeftOut } from '../../../../core/restore/left-out.ts';
+import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import { formatPasswordHint, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
+import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
+import { findMissingOwnership, listPreflightItems } from '../../../../io/postgres/restores/preflight.ts';
+import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
+import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import { getNode, type LoadedConfig } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
+import { prepareNode } from '../../../shared/nodes.ts';
+import { restoreSources } from '../sources.ts';
 
-type Foreseen = NonNullable<RestorePlan['foreseen']>;
+type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 
-/** What each restored database will lack. Works without an answer of the server, too. */
-export async function foresee(
-  shell: CliContext,
-  loaded: LoadedConfig | undefined,
+/**
+ * Lists what each restored database will be missing, with the SQL that adds it. Also works if a server is unreachable.
+ */
+export async function runPreflight(
+  ctx: Context | undefined,
   plan: RestorePlan,
   { proof }: VerifiedSet,
-): Promise<Foreseen> {
+): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
-  const sources = loaded === undefined || placed.length === 0 ? undefined : await sourcesOf(loaded, plan);
-  // Each server may be silent until the connection times out.
-  const all = await mapConcurrent(placed, async ({ component, target }): Promise<Foreseen> => {
+  const sources = ctx === undefined || placed.length === 0 ? undefined : await resolveRestoreSources(ctx, plan);
+  // Query concurrently, because each server may hang until the connection times out.
+  const all = await mapConcurrent(placed, async ({ component, target }): Promise<PreflightItems> => {
     const source = sources?.get(component);
     const notes = proof.receipts.get(component)?.end?.value.notes ?? {};
     const database = target.kind === 'database' ? target.database : '';
     const { facts, missing } =
-      loaded === undefined || source === undefined
+      ctx === undefined || source === undefined
         ? { facts: undefined, missing: [] }
-        : await askServer(shell, loaded, source, database);
+        : await queryServer(ctx, source, database);
     return [
       ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
       ...(facts === undefined
-        ? foreseeUnasked(notes, source, database)
+        ? listItemsWithoutServer(notes, source, database)
         : listPreflightItems(notes, facts, database)
       ).map((each) => ({ component, ...each })),
     ];
   });
-  return onceEach(plan, [...all.flat(), ...byHand(plan, proof)]);
+  return dedupeItems(plan, [...all.flat(), ...listManualRoleItems(plan, proof)]);
 }
 
-/** A server that cannot be asked may be the old one or a new one, so each statement must work on both. */
-function foreseeUnasked(
+/**
+ * Lists the items for an unreachable server. It may be the old server or a new one, so each statement works on both.
+ */
+function listItemsWithoutServer(
   notes: Readonly<Record<string, string>>,
   source: PostgresSource | undefined,
   database: string,
 ): ReturnType<typeof listPreflightItems> {
   const all = listPreflightItems(notes, undefined, database);
   const user = source && parseConnection(source).user;
-  const own = all.find(({ make }) => parseCreatedRole(make) === user);
+  const userRole = all.find(({ make }) => parseCreatedRole(make) === user);
   const repeatable = all.map((each) => ({ ...each, make: makeRepeatable(each.make) }));
-  if (user === undefined || own?.make.includes(' CREATEDB') === true) return repeatable;
-  const create = own === undefined ? `${makeRepeatable(`CREATE ROLE ${quoteIdentifier(user)} LOGIN;`)}\n` : '';
+  if (user === undefined || userRole?.make.includes(' CREATEDB') === true) return repeatable;
+  const create = userRole === undefined ? `${makeRepeatable(`CREATE ROLE ${quoteIdentifier(user)} LOGIN;`)}\n` : '';
   const why = 'a restore creates a new database; give this user the password of the config, if that has one';
   const make = `${create}ALTER ROLE ${quoteIdentifier(user)} CREATEDB;`;
   return [...repeatable, { what: `the permission CREATEDB for ${user}`, why, make, when: 'before' }];
@@ -71,7 +73,7 @@ const makeRepeatable = (make: string): string =>
     : `DO $role$ BEGIN ${make} EXCEPTION WHEN duplicate_object THEN NULL; END $role$;`;
 
 /** Removes repeated statements: on one server the second one would fail. */
-function onceEach({ components }: RestorePlan, all: Foreseen): Foreseen {
+function dedupeItems({ components }: RestorePlan, all: PreflightItems): PreflightItems {
   const seen = new Set<string>();
   return all.filter(({ component, make, when }) => {
     const target = components.find((each) => each.component === component)?.target;
@@ -80,8 +82,8 @@ function onceEach({ components }: RestorePlan, all: Foreseen): Foreseen {
   });
 }
 
-/** What the plans of a network foresee. A statement that several of them have for one server is given once. */
-export function joinForeseen(plans: readonly RestorePlan[]): NonNullable<NetworkPlan['foreseen']> {
+/** Merges the preflight items of a network's plans. A statement that several plans have for one server appears once. */
+export function mergePreflightItems(plans: readonly RestorePlan[]): NonNullable<NetworkPlan['foreseen']> {
   const seen = new Set<string>();
   return plans.flatMap(({ node, components, foreseen: all = [] }) =>
     all.flatMap((each) => {
@@ -96,8 +98,8 @@ export function joinForeseen(plans: readonly RestorePlan[]): NonNullable<Network
   );
 }
 
-/** For dumps that a person restores: the statements that create their roles. */
-function byHand({ components }: RestorePlan, { receipts }: VerifiedSet['proof']): Foreseen {
+/** Lists the statements that create the roles of dumps that are restored by hand. */
+function listManualRoleItems({ components }: RestorePlan, { receipts }: VerifiedSet['proof']): PreflightItems {
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
@@ -111,13 +113,13 @@ function byHand({ components }: RestorePlan, { receipts }: VerifiedSet['proof'])
   });
 }
 
-async function sourcesOf(
-  loaded: LoadedConfig,
+async function resolveRestoreSources(
+  ctx: LoadedConfig,
   plan: RestorePlan,
 ): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
   try {
-    const node = getNode(loaded.config, plan.node);
-    return await restoreSources(loaded, await prepareNode(loaded, node, getDatabaseNames(plan)));
+    const node = getNode(ctx.config, plan.node);
+    return await restoreSources(ctx, await prepareNode(ctx, node, getDatabaseNames(plan)));
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
@@ -126,20 +128,15 @@ async function sourcesOf(
 
 const NEW_SERVER = 'If the server is lost, start a new server at this address, with the same or a newer PostgreSQL.';
 
-interface Answer {
+interface ServerResponse {
   /** Undefined if the server does not answer; `missing` then has the reason. */
   readonly facts: ServerFacts | undefined;
   readonly missing: readonly LeftOut[];
 }
 
-async function askServer(
-  shell: CliContext,
-  { config }: LoadedConfig,
-  source: PostgresSource,
-  database: string,
-): Promise<Answer> {
+async function queryServer(ctx: Context, source: PostgresSource, database: string): Promise<ServerResponse> {
   try {
-    return await withDatabaseServer(source, { environment: omitSecretVariables(shell.env, config) }, async (server) => {
+    return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);
       return {
         facts: await server.queryFacts(),

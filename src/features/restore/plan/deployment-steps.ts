@@ -1,4 +1,3 @@
-import type { CliContext } from '../../../cli/command.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { buildDeploymentSteps, type Deployment } from '../../../core/restore/deployments.ts';
@@ -6,26 +5,26 @@ import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { askCompose, backupService } from '../apply/ask-deployment.ts';
-import { preparedNode } from './parts.ts';
+import { prepareStoppedNode } from './parts.ts';
 
-/** The steps before and after a restore. A running deployment is asked for details. */
-export async function stepsAround(
-  shell: CliContext,
-  loaded: LoadedConfig | undefined,
+/**
+ * Builds the steps that stop a node before a restore and start it afterwards. Queries a running deployment for details.
+ */
+export async function buildStopAndStartSteps(
+  ctx: Context | undefined,
   prepared: PreparedNode | undefined,
   { restore: { composeEnvironment, steps } }: Protocol,
 ): Promise<DeploymentSteps> {
-  if (loaded === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
+  if (ctx === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
   const { node, components, databases } = prepared;
-  const isScheduledOnAws =
-    runsOnAws(loaded.config, node) || (loaded.config.aws !== undefined && node.fargate !== undefined);
-  const backups = isScheduledOnAws ? ('aws' as const) : await backupService(shell.env);
+  const isScheduledOnAws = runsOnAws(ctx.config, node) || (ctx.config.aws !== undefined && node.fargate !== undefined);
+  const backups = isScheduledOnAws ? ('aws' as const) : await backupService(ctx.childEnv);
   const deployment: Deployment | undefined =
     node.deployment !== undefined && 'compose' in node.deployment
-      ? { compose: { ...node.deployment.compose, dir: loaded.path(node.deployment.compose.dir) } }
+      ? { compose: { ...node.deployment.compose, dir: ctx.path(node.deployment.compose.dir) } }
       : node.deployment;
   if (deployment === undefined || !('compose' in deployment) || composeEnvironment === undefined) {
     return buildDeploymentSteps(deployment, { backups, steps });
@@ -34,10 +33,10 @@ export async function stepsAround(
     const source = databases.get(component);
     return source === undefined ? [] : [[role, parseConnection(source).database] as const];
   });
-  const asked = await askCompose(deployment.compose.dir, shell.env);
+  const compose = await askCompose(deployment.compose.dir, ctx.childEnv);
   return buildDeploymentSteps(deployment, {
     backups,
-    environment: composeEnvironment({ ...asked, databases: new Map(byRole) }),
+    environment: composeEnvironment({ ...compose, databases: new Map(byRole) }),
   });
 }
 
@@ -46,19 +45,14 @@ export interface NodeSteps {
   readonly deployment: Pick<DeploymentSteps, 'stop' | 'start'>;
 }
 
-/** The steps of a node that has no restore plan of its own. It may be stopped. */
-export async function stepsOfNode(
-  shell: CliContext,
-  loaded: LoadedConfig,
-  vault: Vault,
-  config: SetNode,
-): Promise<NodeSteps> {
-  const node = await preparedNode(loaded, config, vault);
-  return { node: config.name, deployment: await stepsAround(shell, loaded, node, node.protocol) };
+/** Builds the stop and start steps of a node that has no restore plan of its own. The node may be stopped. */
+export async function buildNodeSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
+  const node = await prepareStoppedNode(ctx, config, vault);
+  return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol) };
 }
 
-/** The steps of all nodes, each with the names of those that have it. */
-export function joinedSteps(nodes: readonly NodeSteps[], when: 'stop' | 'start'): Command[] {
+/** Merges the steps of all nodes. Each step appears once, with the names of the nodes that need it. */
+export function mergeNodeSteps(nodes: readonly NodeSteps[], when: 'stop' | 'start'): Command[] {
   const steps = nodes.flatMap(({ node, deployment }) => deployment[when].map((step) => ({ node, step })));
   return [...Map.groupBy(steps, ({ step }) => step.run).values()].flatMap((same) => {
     const [first] = same;

@@ -1,16 +1,15 @@
-import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
-import { ComponentName, NodeName } from '../../../src/core/names.ts';
-import type { FailoverPlan } from '../../../src/core/replication/failover-plan.ts';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { recordFailoverMoves, recordRestoreMoves } from '../../../src/features/restore/plan/guard/moves.ts';
-import { keepRestore } from '../../../src/features/restore/plan/record.ts';
-import { getNode, loadConfig } from '../../../src/features/shared/config.ts';
-import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { type DeployedNetwork, deployNetwork } from '../../support/restore/deployed-rds.ts';
-import { toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { ComponentName, NodeName } from '../../../../src/core/names.ts';
+import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
+import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { recordFailoverMoves, recordRestoreMoves } from '../../../../src/features/restore/plan/guard/moves.ts';
+import { keepRestore } from '../../../../src/features/restore/plan/record.ts';
+import { getNode } from '../../../../src/features/shared/config.ts';
+import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
+import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { loadTestContext } from '../../../support/context.ts';
+import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
+import { toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
 
 const BANK = { node: NodeName.parse('bank'), component: ComponentName.parse('participant') };
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret';
@@ -23,14 +22,8 @@ const inFargate = (url: string): string => `  - name: bank
 `;
 
 async function openContext({ folder, vault, now }: DeployedNetwork) {
-  const shell = {
-    cwd: folder,
-    env: {},
-    flags: { config: join(folder, 'ledgerhold.yaml') },
-    clock: { now },
-    note: () => {},
-  } as unknown as CliContext;
-  return { shell, vault, loaded: await loadConfig(shell) };
+  const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now } });
+  return { shell: ctx, vault, loaded: ctx };
 }
 
 /** The name of the error that ends a run. The stack has no place for tasks, so one that is not refused ends at its dump. */
@@ -82,11 +75,11 @@ test.each([
 
 test('after a failover, runs refuse the old primary in any spelling, until a failover comes back to it', async () => {
   await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
-  const { shell, loaded } = await openContext(network);
+  const { shell: ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {
     const address = (host: string) => `postgres://${host}.internal:5432/ledger`;
     const plan = { moves: [{ id: 'bank/participant', from: address(from), to: address(to) }] };
-    return recordFailoverMoves(shell, loaded, plan as unknown as FailoverPlan, [BANK]);
+    return recordFailoverMoves(ctx, plan as unknown as FailoverPlan, [BANK]);
   };
   await failOver('primary', 'standby');
   expect(await endOfRun(network)).toBe('SourceReplaced');

@@ -1,0 +1,97 @@
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { NetworkPlanResult } from '../../../features/restore/plan/network/plan-folder.ts';
+import { listServerSteps } from '../../../features/restore/plan/runbooks/servers.ts';
+import {
+  APPROVAL_TITLE,
+  describeCaution,
+  describeChoice,
+  describeFollowUps,
+  describeMembers,
+  describeOtherNodes,
+  describeWait,
+  formatPartId,
+  OTHER_NODES_TITLE,
+  OUTSIDE_MEMBERS_TITLE,
+  SERVER_TROUBLESHOOTING,
+} from '../../../features/restore/plan/runbooks/wording.ts';
+import { formatAge, formatTable } from '../../../features/shared/format.ts';
+import { commands, formatPreflight, list } from './steps.ts';
+
+type PlannedPart = NetworkPlan['parts'][number];
+
+/** `folder`: where the plans were written; null if nothing was. */
+export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now: Date): string[] {
+  const { network, parts, restores, servers, stop, start, check, waits, foreseen = [] } = plan;
+  const repairs = parts.flatMap((part) => (part.choice.kind === 'repair' ? [{ ...part, how: part.choice.how }] : []));
+  const lost = parts.filter((part) => part.lost).map(formatPartId);
+  const approvals = restores.flatMap(({ approve }) => approve ?? []);
+  return [
+    `The network ${network} has lost ${lost.join(', ')}`,
+    ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
+    ...formatRejected(parts),
+    ...list(
+      'No set fits for these. What remains:',
+      repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
+    ),
+    ...(folder === null
+      ? ['', 'Nothing was written. To restore the others all the same, add --with-repairs.']
+      : [
+          ...list(OTHER_NODES_TITLE, describeOtherNodes(plan)),
+          ...commands('First, stop the nodes that go back:', stop),
+          ...formatPreflight(foreseen, 'before'),
+          ...(approvals.length === 0 ? [] : ['', `${APPROVAL_TITLE}:`, ...approvals.map((run) => `  ${run}`)]),
+          ...commands('Then restore each server into a new folder:', servers?.restore ?? []),
+          ...(restores.length === 0
+            ? []
+            : ['', `Then restore${servers === undefined ? '' : ' the others'}, one after the other:`]),
+          ...restores.flatMap(({ node, set, sealedAt, to, components, apply }) => [
+            `  # ${to === undefined ? `${set}, ${formatAge(sealedAt, now)}` : `${node} at ${to}, by its log`}: ${components.join(' ')}`,
+            `  ${apply}`,
+          ]),
+          ...formatPreflight(foreseen, 'after'),
+          '',
+          'Before you start anything, compare all positions:',
+          `  ${check}`,
+          ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
+          ...commands('Then let the servers archive again:', servers?.archive ?? []),
+          ...commands('Then start them, in this order:', start),
+          ...commands('When they run, make new base backups:', servers?.backup ?? []),
+          ...list('And afterwards:', describeFollowUps(plan)),
+          ...(waits.length === 0 ? [] : ['`restore check` shows how far these waits are.']),
+          ...list('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
+          '',
+          `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
+        ]),
+  ];
+}
+
+export const formatServersPlan = ({ plan, folder }: NetworkPlanResult): string[] => [
+  `Restore of ${plan.network} by the logs that pgBackRest has archived`,
+  ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
+  ...list('This is lost:', plan.loses),
+  ...list('Before you begin:', plan.cautions.map(describeCaution)),
+  ...listServerSteps(plan).flatMap(([title, steps], index) => commands(`${index + 1}. ${title}:`, steps)),
+  ...list('And afterwards:', plan.waits.map(describeWait)),
+  ...list('If something goes wrong:', SERVER_TROUBLESHOOTING),
+  '',
+  `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
+];
+
+function describeState(choice: PlannedPart['rejected'][number]['choice']): string {
+  if (choice.kind === 'stay') return 'as it is';
+  return choice.kind === 'time' ? `at ${choice.at}` : `from ${choice.set}`;
+}
+
+/** The maximum number of reasons shown for a part. The plan file has all of them. */
+const MAX_REASONS = 3;
+
+function formatRejected(parts: readonly PlannedPart[]): string[] {
+  const lines = parts.flatMap((part) => {
+    const reasons = part.rejected.map(({ choice, why }) => {
+      return `${formatPartId(part)} ${describeState(choice)}: ${why}`;
+    });
+    const more = reasons.length - MAX_REASONS;
+    return more > 0 ? [...reasons.slice(0, MAX_REASONS), `${formatPartId(part)}: ${more} more, in the plan`] : reasons;
+  });
+  return list('Not chosen:', lines);
+}

@@ -1,0 +1,124 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import { describeByteCheck } from '../../../features/restore/plan/json.ts';
+import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
+import {
+  APPROVAL_TITLE,
+  describeTarget,
+  formatForkWarning,
+  OTHER_NODES_TITLE,
+} from '../../../features/restore/plan/runbooks/wording.ts';
+import { formatAge, formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import { commands, formatPreflight, list } from './steps.ts';
+
+/** Does the set hold dumps or snapshots? */
+const hasDatabases = ({ components }: RestorePlan): boolean =>
+  components.some(
+    ({ target: { kind }, artifact }) => (kind !== 'file' && kind !== 'node') || artifact.content.startsWith('pg_dump'),
+  );
+
+export function formatNodePlan(result: NodePlanResult): string[] {
+  const { plan, names, file, misfits, network, passedOver, drill, full, now, until, approve, apply, preview } = result;
+  const { set, sealedAt, manifest, accepted, components, deployment, loses, returns = [], after } = plan;
+  const applies = components.some(({ target }) => target.kind !== 'file');
+  const hasVolumes = components.some(({ target }) => target.kind === 'volume');
+  const titles = TITLES[hasVolumes ? 'volumes' : hasDatabases(plan) ? 'stopped' : 'running'];
+  const at = findEarliestRestorePoint(plan);
+  return [
+    at === undefined
+      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`
+      : `Restore of ${plan.node} to ${at} (${formatAge(at, now)}), by transaction logs`,
+    ...formatTable([
+      ['  vault', plan.vault],
+      ...(at === undefined
+        ? [
+            ['  manifest', manifest],
+            ['  bytes', describeByteCheck(full)],
+          ]
+        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`]]),
+      ['  usable until', until],
+      ...(drill
+        ? [['  takes', `${formatMilliseconds(drill.rtoMilliseconds)} in the drill of ${drill.set} at ${drill.endedAt}`]]
+        : []),
+      ...(drill && components.some(({ target }) => target.kind === 'node')
+        ? [['', 'that is for reading the set: a drill touches no node, whose import can take hours']]
+        : []),
+      ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
+      ...passedOver.map(({ id, why }) => ['  skipped', `${id}: ${why.join('; ')}`]),
+    ]),
+    '',
+    'It brings back:',
+    ...components.flatMap(({ component, target, notes = [] }) => [
+      `  - ${component}: ${describeTarget(target, names.get(component))}`,
+      ...notes.map((note) => `    ${note}`),
+    ]),
+    ...list('Comes back by itself:', returns),
+    ...list('It loses:', loses),
+    ...list(formatForkWarning(plan), misfits),
+    ...list(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
+    ...formatPreflight(plan.foreseen ?? [], 'after'),
+    ...formatPreflight(plan.foreseen ?? [], 'before'),
+    ...commands(titles.before, deployment.stop),
+    ...(applies ? [...formatApproval(approve), '', titles.apply, `  ${apply}`] : formatManualSteps(plan)),
+    ...commands(titles.after, deployment.start),
+    ...list('And afterwards:', after),
+    '',
+    `Written to ${file}. Nothing has been changed.`,
+    ...(applies ? [`${titles.preview}, now or later: ${preview}`] : []),
+    ...(result.runbook === undefined ? [] : [`All of this is also in ${result.runbook}, for the person who restores.`]),
+  ];
+}
+
+const formatApproval = (approve: string | undefined): string[] =>
+  approve === undefined ? [] : ['', `${APPROVAL_TITLE}:`, `  ${approve}`];
+
+/** Databases are restored while the node is stopped; other components are restored into a running node. */
+const TITLES = {
+  stopped: {
+    before: 'First, stop the node:',
+    apply: 'Then, when all of it has stopped:',
+    after: 'Then start it:',
+    preview: 'To check it against the databases',
+  },
+  volumes: {
+    before: 'First, stop the node, and bring its volumes back:',
+    apply: 'Then, while PostgreSQL runs without the node. This verifies what the volumes have:',
+    after: 'Then start it:',
+    preview: 'To check it against the databases',
+  },
+  running: {
+    before: 'First:',
+    apply: 'Then, while the new node runs:',
+    after: 'Then:',
+    preview: 'To check the set',
+  },
+} as const;
+
+/** Formats the steps for a plan without a config, which does not know where the node runs. */
+function formatManualSteps(plan: RestorePlan): string[] {
+  const { network, node, vault, protocol } = plan;
+  const place = `  network: ${network}, the vault ${vault}, and ${node}`;
+  return hasDatabases(plan)
+    ? [
+        '',
+        'Then get each file with the command above, and restore it as a superuser:',
+        '`pg_restore --create --exit-on-error --dbname=postgres FILE`. This also creates the database, with its settings',
+        'and permissions. If the server has a database of that name, rename it first.',
+        'If you want `restore apply` to do that, write a config with `ledgerhold init`. Put in',
+        `${place} with its databases.`,
+        'Then make the plan again.',
+      ]
+    : [
+        '',
+        'Then get each file with the command above.',
+        // Only a ledger that checks for the old node can restore components into a running one.
+        ...(getSetLedger(protocol).fence === undefined
+          ? []
+          : [
+              `If you want \`restore apply\` to put them back, write a config with \`ledgerhold init --protocol ${protocol}\`. Put in`,
+              `${place}.`,
+              'Then make the plan again.',
+            ]),
+      ];
+}

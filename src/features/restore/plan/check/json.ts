@@ -1,0 +1,38 @@
+import * as z from 'zod';
+import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import type { Json } from '../../../shared/json.ts';
+import type { RestoreCheckResult } from '../../check.ts';
+import { isWaitPending } from './network.ts';
+
+/** `reached` and `needed` are microseconds since 1970, in decimal. */
+const ProgressJson = z.strictObject({
+  source: z.string(),
+  isOver: z.boolean(),
+  reached: z.string(),
+  needed: z.string(),
+});
+
+export const RestoreCheckJson = z.strictObject({
+  forks: z.array(z.string()),
+  open: z.array(z.string()),
+  compared: z.number(),
+  outside: z.array(OutsideMembers),
+  readers: z.array(z.string()),
+  waits: z.array(NetworkPlan.shape.waits.element.extend({ isOver: z.boolean(), progress: z.array(ProgressJson) })),
+  /** Only after a failover. */
+  after: z.array(z.string()).optional(),
+});
+
+export function toRestoreCheckJson({ comparison, failover }: RestoreCheckResult): Json<typeof RestoreCheckJson> {
+  const waits = comparison.waits.map(({ progress, ...wait }) => ({
+    ...wait,
+    isOver: !isWaitPending({ ...wait, progress }),
+    progress: progress.map(({ reached, needed, ...rest }) => ({
+      ...rest,
+      reached: String(reached),
+      needed: String(needed),
+    })),
+  }));
+  return { ...comparison, waits, ...(failover && { after: failover.after }) };
+}

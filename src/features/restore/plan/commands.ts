@@ -1,0 +1,77 @@
+import type { Config } from '../../../config/schema.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { quoteShellPath } from '../../../core/shell-quote.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import type { VaultContext } from '../../shared/context.ts';
+
+interface FetchOptions {
+  readonly vault: Vault;
+  readonly set: string;
+  readonly component: string;
+  readonly file: string;
+  readonly isEncrypted: boolean;
+  readonly identity: string | undefined;
+}
+
+/** Formats the command that writes one component of a set to a file. */
+export function formatFetchCommand(
+  ctx: VaultContext,
+  { vault, set, component, file, isEncrypted, identity = 'IDENTITY' }: FetchOptions,
+): string {
+  return ctx.formatCommand(['restore', '--only', component, '--set', set, '--to', quoteShellPath(file)], {
+    ...ctx.access,
+    ...(ctx.access.vault !== undefined && { vault: vault.url }),
+    ...(isEncrypted && { identity }),
+  });
+}
+
+interface PlanCommandOptions {
+  readonly vault: string;
+  readonly accept: readonly string[];
+  readonly identity: string | undefined;
+}
+
+/** Formats the command that plans the restore of another set of the same vault. */
+export function formatPlanCommand(
+  ctx: VaultContext,
+  { vault, accept, identity }: PlanCommandOptions,
+  set: string,
+): string {
+  const argv = ['restore', 'plan', '--set', set, ...(accept.length === 0 ? [] : ['--accept', ...accept])];
+  return ctx.formatCommand(argv, { ...ctx.access, ...(vault && { vault }), ...(identity && { identity }) });
+}
+
+export interface ApplyCommands {
+  /** What a second person runs first. Absent if the config requires no approval. */
+  readonly approve?: string;
+  readonly apply: string;
+  /** The dry run of `apply`. */
+  readonly preview: string;
+}
+
+/** Formats the commands that approve, apply and preview the plan in `file`. */
+export function formatApplyCommands(
+  ctx: VaultContext,
+  config: Config | undefined,
+  plan: RestorePlan,
+  file: string,
+  identity = 'FILE',
+): ApplyCommands {
+  const isEncrypted = plan.components.some(
+    ({ artifact, target }) =>
+      (target.kind === 'database' || target.kind === 'node') && artifact.encodings.includes('age'),
+  );
+  const { publicKey } = ctx.access;
+  const options = { ...(publicKey && { publicKey }), ...(isEncrypted && { identity }) };
+  const apply = ['restore', 'apply', quoteShellPath(file)];
+  // If the ledger itself checks that the old node is stopped, `--fenced` is only needed when that check is inconclusive.
+  const checksFence =
+    getSetLedger(plan.protocol).fence !== undefined && plan.components.some(({ target }) => target.kind === 'node');
+  const needsApproval = (config?.restore?.people ?? 1) >= 2;
+  return {
+    ...(needsApproval && { approve: ctx.formatCommand(['restore', 'approve', quoteShellPath(file)]) }),
+    apply: ctx.formatCommand(checksFence ? apply : [...apply, '--fenced'], options),
+    preview: ctx.formatCommand([...apply, '--dry-run'], options),
+  };
+}

@@ -1,0 +1,95 @@
+import * as z from 'zod';
+import { Instant, Sha256 } from '../../../core/names.ts';
+import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
+import { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { RestorePlan } from '../../../core/restore/plan.ts';
+import { OutsideMembers } from '../../../core/sets/outside-members.ts';
+import type { Json } from '../../shared/json.ts';
+import type { ChainPlanResult } from '../chain-plan.ts';
+import type { RestorePlanResult } from '../plan.ts';
+import type { NodePlanResult } from './node/plan.ts';
+
+const NodePlanJson = z.strictObject({
+  file: z.string(),
+  set: z.string(),
+  manifest: Sha256,
+  bytes: z.enum(['proved', 'not read; apply proves them while it restores']),
+  misfits: z.array(z.string()),
+  otherNodes: z
+    .array(z.strictObject({ node: z.string(), set: z.string().nullable(), conflicts: z.array(z.string()) }))
+    .optional(),
+  outside: z.array(OutsideMembers).optional(),
+  passedOver: z.array(z.strictObject({ id: z.string(), why: z.array(z.string()) })),
+  plan: RestorePlan,
+  approve: z.string().optional(),
+  apply: z.string(),
+  usableUntil: z.string(),
+  drilled: z.strictObject({ set: z.string(), at: Instant, rtoMilliseconds: z.number() }).optional(),
+  runbook: z.string().optional(),
+});
+
+const ChainPlanJson = z.strictObject({
+  file: z.string(),
+  set: z.string(),
+  manifest: Sha256,
+  head: ChainRestorePlan.shape.head,
+  genesis: z.string().nullable(),
+  plan: ChainRestorePlan,
+});
+
+/** The result of `restore plan`: for a node, a chain, a network, or several nodes without a config. */
+export const RestorePlanJson = z.union([
+  NodePlanJson,
+  ChainPlanJson,
+  z.strictObject({ folder: z.string().nullable(), plan: NetworkPlan }),
+  z.strictObject({ plans: z.array(z.union([NodePlanJson, ChainPlanJson])), misfits: z.array(z.string()) }),
+]);
+
+export function toRestorePlanJson(result: RestorePlanResult): Json<typeof RestorePlanJson> {
+  switch (result.kind) {
+    case 'node':
+      return toNodePlanJson(result);
+    case 'chain':
+      return toChainPlanJson(result);
+    case 'network':
+    case 'servers':
+      return { folder: result.folder, plan: result.plan };
+    case 'nodes':
+      return {
+        plans: result.plans.map((each) => (each.kind === 'node' ? toNodePlanJson(each) : toChainPlanJson(each))),
+        misfits: result.conflicts,
+      };
+  }
+}
+
+/** Says whether the set's bytes were verified. Both texts are values of the JSON. */
+export const describeByteCheck = (full: boolean): Json<typeof NodePlanJson>['bytes'] =>
+  full ? 'proved' : 'not read; apply proves them while it restores';
+
+function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {
+  const { plan, file, misfits, network, passedOver, drill, full, approve, apply, until, runbook: page } = result;
+  return {
+    file,
+    set: plan.set,
+    manifest: plan.manifest,
+    bytes: describeByteCheck(full),
+    misfits,
+    ...(network && { otherNodes: network.otherNodes, outside: network.outside }),
+    passedOver,
+    plan,
+    ...(approve !== undefined && { approve }),
+    apply,
+    usableUntil: until,
+    ...(drill && { drilled: { set: drill.set, at: drill.endedAt, rtoMilliseconds: drill.rtoMilliseconds } }),
+    ...(page !== undefined && { runbook: page }),
+  };
+}
+
+const toChainPlanJson = ({ plan, file, genesis }: ChainPlanResult): Json<typeof ChainPlanJson> => ({
+  file,
+  set: plan.set,
+  manifest: plan.manifest,
+  head: plan.head,
+  genesis: genesis ?? plan.genesis ?? null,
+  plan,
+});

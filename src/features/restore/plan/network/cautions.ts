@@ -1,0 +1,44 @@
+import type { Decision } from '../../../../core/restore/choose-states.ts';
+import type { State } from '../../../../core/restore/fit.ts';
+import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { describeNewerSets } from '../../../../core/restore/points.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import type { NetworkChoice } from './choose.ts';
+
+/** Lists what the operator must check by hand: parts not restored by log, newer sets, outside readers, and upgrades. */
+export function listCautions({ configured, decisions, surveyed, logs }: NetworkChoice): NetworkPlan['cautions'] {
+  const listScopes = (state: State | undefined) => listCounters(state).flatMap(({ scope }) => scope ?? []);
+  const known = decisions.flatMap(({ part }) => listScopes(part.states.find(({ reading }) => reading !== undefined)));
+  const selectIds = (kind: Decision['choice']['kind']) => {
+    return new Set(decisions.flatMap(({ part, choice }) => (choice.kind === kind ? [part.id] : [])));
+  };
+  const fromSets = selectIds('set');
+  const byLog = selectIds('time');
+  const aboutLogs = [
+    ...[...(logs?.unlogged ?? [])]
+      .filter(([id]) => fromSets.has(id))
+      .map(([id, why]) => [id, `it comes from a set, not from a log: ${why}`] as const),
+    ...[...(logs === undefined ? [] : describeNewerSets(surveyed.parts, logs.points))].filter(([id]) => byLog.has(id)),
+  ];
+  const aboutSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
+    const { config } = configured[index] ?? {};
+    if (choice.kind !== 'set' || config === undefined) return [];
+    const { outsideReader, upgraded } = getProtocol(config.protocol).restore;
+    const state = part.states.find((each) => each.choice === choice);
+    const upgrade = upgraded?.(listScopes(state), known);
+    const limits = listCounters(state).filter(
+      ({ name }) => part.role === outsideReader?.role && name === outsideReader.counter,
+    );
+    return [
+      ...limits.map(({ name, value }) => ({
+        kind: 'reader' as const,
+        about: part.id,
+        text: `its ${name} is ${value}: ${outsideReader?.text}`,
+      })),
+      ...(upgrade === undefined ? [] : [{ kind: 'upgrade' as const, about: part.id, text: upgrade }]),
+    ];
+  });
+  return [...aboutLogs.map(([about, text]) => ({ kind: 'set' as const, about, text })), ...aboutSets];
+}
+
+const listCounters = (state: State | undefined) => (state?.reading?.status === 'known' ? state.reading.counters : []);

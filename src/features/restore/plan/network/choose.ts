@@ -1,0 +1,56 @@
+import type { Decision } from '../../../../core/restore/choose-states.ts';
+import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
+import { includeReaders } from '../../../../core/restore/network-plan.ts';
+import { addPointStates } from '../../../../core/restore/points.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import type { Context } from '../../../shared/context.ts';
+import { type ConfiguredPart, configuredParts, listInvariants, resolvePartIds } from '../parts.ts';
+import { mapArchivedServers, type Points, resolveRestorePoints } from '../points.ts';
+import type { RestorePlanRequest } from '../request.ts';
+import { type PartSurvey, surveyParts } from '../survey-parts.ts';
+import type { SurveyOptions } from './stored-sets.ts';
+import { chooseVerifiedStates } from './verified-states.ts';
+
+/** The state that each database of the config is restored to. */
+export interface NetworkChoice {
+  readonly configured: readonly ConfiguredPart[];
+  /** The ids of the lost parts. */
+  readonly lost: ReadonlySet<string>;
+  /** False if some part has no state that fits with the others. */
+  readonly fits: boolean;
+  /** In the order of `configured`. */
+  readonly decisions: readonly Decision[];
+  readonly surveyed: PartSurvey;
+  /** How to rebuild a component that no set fits, by role. */
+  readonly repairs: Readonly<Record<string, string>>;
+  /** The points in time of a restore by transaction logs. */
+  readonly logs: Points | undefined;
+}
+
+/** Chooses a state for each database, so that none is ahead of what it reads from. */
+export async function chooseNetworkStates(
+  ctx: Context,
+  request: RestorePlanRequest,
+  options: SurveyOptions,
+): Promise<NetworkChoice> {
+  const configured = configuredParts(ctx);
+  const lost = resolvePartIds(configured, request.lost ?? []);
+  const invariants = listInvariants(configured);
+  const servers = request.at === undefined ? new Map<string, string>() : mapArchivedServers(configured);
+  const moving = expandToSharedServers(lost, servers, (ids) => includeReaders(configured, invariants, ids));
+  const goingBack = configured.filter(({ id }) => moving.has(id));
+  const logs = request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants);
+  // A server is rolled back as a whole, so nothing on it can stay as it is.
+  const replaced = new Set([...lost, ...[...moving].filter((id) => servers.has(id))]);
+  const found = await surveyParts(ctx, configured, replaced, options);
+  const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
+  const { fits, decisions } = await chooseVerifiedStates(ctx, found, {
+    verify: options,
+    laws: invariants,
+    repairedFirst: Object.keys(repairs),
+    withRepairs: request.withRepairs === true,
+    addStates: (parts) => (logs === undefined ? parts : addPointStates(parts, logs.points, logs.at)),
+  });
+  const surveyed = { ...found, parts: decisions.map(({ part }) => part) };
+  return { configured, lost, fits, decisions, surveyed, repairs, logs };
+}

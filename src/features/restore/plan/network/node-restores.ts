@@ -1,0 +1,90 @@
+import { join } from 'node:path';
+import { Instant } from '../../../../core/names.ts';
+import { getUsableDeadline } from '../../../../core/restore/choose-set.ts';
+import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
+import { sha256 } from '../../../../io/digest.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { NoSuchSet } from '../../../../vault/manifests.ts';
+import { loadVerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { Context } from '../../../shared/context.ts';
+import { takenAt } from '../../apply/age.ts';
+import { formatApplyCommands } from '../commands.ts';
+import { runPreflight } from '../node/preflight.ts';
+import { buildSetPlan } from '../node/set-plan.ts';
+import { getSetPolicy, reportSetWarnings } from '../node/set-warnings.ts';
+import { type ConfiguredPart, listIdsSourcesFirst } from '../parts.ts';
+import { mapPointsByComponent } from '../points.ts';
+import type { NetworkChoice } from './choose.ts';
+import { NETWORK_PLAN_FILE, type NodeRestore } from './plan-folder.ts';
+import type { SurveyOptions } from './stored-sets.ts';
+
+interface NodeRestoreOptions extends SurveyOptions {
+  readonly folder: string;
+  readonly identity: string | undefined;
+}
+
+/** A part with the set that it is restored from, or that supplies the settings of its restore by log. */
+type RestoredPart = ConfiguredPart & { readonly set: string; readonly byLog: boolean };
+
+/** Builds one plan for each set of each node, and one for its points in time. Sources come first. */
+export function planNodeRestores(
+  ctx: Context,
+  chosen: NetworkChoice,
+  options: NodeRestoreOptions,
+): Promise<NodeRestore[]> {
+  const { configured, decisions } = chosen;
+  const restored = listIdsSourcesFirst(configured).flatMap((id): RestoredPart[] => {
+    const choice = decisions.find(({ part }) => part.id === id)?.choice;
+    const part = configured.find((each) => each.id === id);
+    if (choice === undefined || !('set' in choice) || choice.set === undefined || part === undefined) return [];
+    return [{ ...part, set: choice.set, byLog: choice.kind === 'time' }];
+  });
+  const groups = [...Map.groupBy(restored, ({ set, byLog }) => `${set} ${byLog}`).values()];
+  // Plan concurrently, because the servers of each node may hang until the connection times out.
+  return mapConcurrent(groups, (parts) => planSetRestore(ctx, chosen, parts, options));
+}
+
+async function planSetRestore(
+  ctx: Context,
+  { surveyed, logs }: NetworkChoice,
+  parts: readonly RestoredPart[],
+  options: NodeRestoreOptions,
+): Promise<NodeRestore> {
+  const { vault, now, folder, identity } = options;
+  const [{ set, byLog } = { set: '', byLog: false }] = parts;
+  const [node = '', seq = ''] = set.split('/');
+  const report = surveyed.reports.get(set);
+  if (report === undefined) throw new NoSuchSet(set, []);
+  const verified = await loadVerifiedSet(report, options);
+  const fitting = parts.map(({ component }) => component);
+  const accepted = [...(surveyed.accepted.get(set) ?? [])];
+  const { plan: setPlan } = await buildSetPlan(ctx, { fitting, identity }, ctx, {
+    set: verified,
+    accepted,
+    vault,
+    now,
+  });
+  const decided = byLog ? toPointInTimePlan(setPlan, mapPointsByComponent(parts, logs?.points), sha256) : setPlan;
+  const to = findEarliestRestorePoint(decided);
+  const warnings = await reportSetWarnings(ctx, { ...decided, sealedAt: to ?? decided.sealedAt }, ctx, vault, identity);
+  const plan = { ...decided, partOf: NETWORK_PLAN_FILE, foreseen: await runPreflight(ctx, decided, verified) };
+  const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
+  const { restore } = getSetPolicy(ctx, node).protocolNamed(decided.protocol);
+  const until = Instant.parse(getUsableDeadline(to ?? takenAt(verified), restore).toISOString());
+  const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
+  return {
+    plan,
+    entry: {
+      file,
+      node: plan.node,
+      set,
+      sealedAt: plan.sealedAt,
+      ...(to && { to }),
+      components: plan.components.map(({ component }) => component),
+      usableUntil: until,
+      ...(approve !== undefined && { approve }),
+      apply,
+    },
+    warnings: warnings.map((text) => ({ kind: 'set', about: set, text })),
+  };
+}

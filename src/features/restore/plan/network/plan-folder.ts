@@ -1,0 +1,123 @@
+import { lstat, mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Decision } from '../../../../core/restore/choose-states.ts';
+import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { groupPointsByServer } from '../../../../core/restore/points.ts';
+import { buildAllServerSteps, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import type { CommandOptions, Context } from '../../../shared/context.ts';
+import { writeNewFile } from '../../../shared/new-file.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { writePlan } from '../../plan-file.ts';
+import { mergeNodeSteps, type NodeSteps } from '../deployment-steps.ts';
+import { listWaits } from '../failover/duties.ts';
+import { mergePreflightItems } from '../node/preflight.ts';
+import type { ConfiguredPart } from '../parts.ts';
+
+/** The network's plan, in the folder with the plans of its nodes. */
+export const NETWORK_PLAN_FILE = 'network.json';
+
+export interface NetworkPlanResult {
+  /** `servers`: everything is restored from archived WAL, so the nodes have no plans of their own. */
+  readonly kind: 'network' | 'servers';
+  /** `repair-needed`: no set fits for some components. */
+  readonly status: 'planned' | 'repair-needed';
+  readonly plan: NetworkPlan;
+  /** Null if nothing was written. */
+  readonly folder: string | null;
+  readonly now: Date;
+}
+
+/** A node's plan within a network plan. */
+export interface NodeRestore {
+  readonly plan: RestorePlan;
+  readonly entry: NetworkPlan['restores'][number];
+  readonly warnings: NetworkPlan['cautions'];
+}
+
+export interface PlannedComponent extends ConfiguredPart, Pick<NetworkPlan['parts'][number], 'lost'> {
+  readonly choice: Exclude<Decision['choice'], { kind: 'repair' }> | { readonly kind: 'repair'; readonly how: string };
+  readonly rejected: Decision['rejected'];
+}
+
+interface NetworkPlanInput extends Pick<NetworkPlan, 'outside' | 'cautions'> {
+  readonly now: Date;
+  readonly vault: Vault;
+  readonly folder: string;
+  readonly parts: readonly PlannedComponent[];
+  /** Absent if only servers are restored. */
+  readonly restores?: readonly NodeRestore[];
+  /** The servers that are restored from archived WAL. */
+  readonly servers: ReturnType<typeof groupPointsByServer> | undefined;
+  /** The nodes to stop and start, in the order in which they start. */
+  readonly nodes: readonly NodeSteps[];
+  /** Repeated in the command that checks the restore. */
+  readonly checkOptions?: CommandOptions;
+}
+
+/** Builds the content of `network.json`. */
+export function buildNetworkPlan(ctx: Context, input: NetworkPlanInput): NetworkPlan {
+  const { now, vault, folder, parts, restores, servers, nodes, outside, cautions, checkOptions } = input;
+  const plans = (restores ?? []).map(({ plan }) => plan);
+  return NetworkPlan.parse({
+    format: 'ledgerhold/network-restore-plan/1',
+    createdAt: now.toISOString(),
+    vault: vault.url,
+    network: ctx.config.network,
+    parts: parts.map(({ node, component, role, lost, choice, rejected }) => ({
+      node,
+      component,
+      role,
+      lost,
+      choice,
+      rejected,
+    })),
+    restores: (restores ?? []).map(({ entry }) => entry),
+    stop: mergeNodeSteps(nodes, 'stop'),
+    ...(restores && { foreseen: mergePreflightItems(plans) }),
+    outside,
+    ...(servers && { servers: buildAllServerSteps(servers) }),
+    start: mergeNodeSteps(nodes, 'start'),
+    check: ctx.formatCommand(['restore', 'check', quoteShellPath(join(folder, NETWORK_PLAN_FILE))], checkOptions),
+    waits: listWaits(parts.filter(({ choice }) => choice.kind === 'set' || choice.kind === 'time')),
+    loses: [...new Set([...(servers ?? []).map(describeServerDataLoss), ...plans.flatMap(({ loses }) => loses)])],
+    after: [...new Set(plans.flatMap(({ after }) => after))],
+    cautions,
+  });
+}
+
+export const getDefaultPlanFolder = ({ config }: Context, now: Date): string =>
+  `restore-${config.network}-${now.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
+
+/** Rejects with `UsageError` if the path is taken. */
+export async function assertFolderAbsent(ctx: Context, folder: string): Promise<void> {
+  const found = await lstat(ctx.resolvePath(folder)).catch(() => undefined);
+  if (found !== undefined) throw createFolderError(folder, EXISTS);
+}
+
+/** Creates the folder with `network.json`, the nodes' plans and the runbook. Removes it again if a write fails. */
+export async function writePlanFolder(
+  path: string,
+  plan: NetworkPlan,
+  runbookLines: readonly string[],
+  restores: readonly NodeRestore[] = [],
+): Promise<void> {
+  await mkdir(path, { mode: 0o700 }).catch((cause: NodeJS.ErrnoException) => {
+    throw createFolderError(path, cause.code === 'EEXIST' ? EXISTS : 'cannot be created', { cause });
+  });
+  try {
+    for (const restore of restores) await writePlan(join(path, restore.entry.file), restore.plan);
+    await writePlan(join(path, NETWORK_PLAN_FILE), plan);
+    await writeNewFile(join(path, 'runbook.md'), `${runbookLines.join('\n')}\n`);
+  } catch (error) {
+    await rm(path, { recursive: true });
+    throw error;
+  }
+}
+
+const EXISTS = 'exists; it was left as it is';
+
+const createFolderError = (folder: string, why: string, options?: ErrorOptions): UsageError =>
+  new UsageError(`the folder ${folder} ${why}`, 'Name another one with --out.', options);

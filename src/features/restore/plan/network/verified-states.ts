@@ -1,0 +1,100 @@
+import {
+  chooseStates,
+  type Decided,
+  type Decision,
+  listRequiredUnreadParts,
+} from '../../../../core/restore/choose-states.ts';
+import type { Part, State } from '../../../../core/restore/fit.ts';
+import type { Invariant } from '../../../../core/sets/positions.ts';
+import { VaultUnavailable } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import { getManifestKey } from '../../../../vault/layout.ts';
+import { loadVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../../vault/verify/verified-set.ts';
+import type { BaseContext } from '../../../shared/context.ts';
+import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
+
+export interface VerifiedStatesOptions {
+  readonly verify: VerifySetOptions;
+  readonly laws: readonly Invariant[];
+  /** See `chooseStates`. */
+  readonly repairedFirst: readonly string[];
+  /** Whether the others are restored if something has no state that fits. */
+  readonly withRepairs: boolean;
+  /** Adds states that depend on which sets are good. */
+  readonly addStates: (parts: readonly Part[]) => readonly Part[];
+}
+
+/**
+ * Chooses states as `chooseStates` does, verifies every byte that they need, and chooses again if a set is damaged.
+ * Finding damage during the restore would leave the network half restored. Rejects with `PositionUnread`.
+ */
+export async function chooseVerifiedStates(
+  ctx: BaseContext,
+  surveyed: PartSurvey,
+  options: VerifiedStatesOptions,
+): Promise<Decided> {
+  /** The damage of each verified state, by `toStateKey`; undefined if it has none. */
+  const damage = new Map<string, string | undefined>();
+  for (;;) {
+    const parts = surveyed.parts.map((part) => withDamage(part, damage));
+    const decided = chooseStates(options.addStates(parts), options.laws, options.repairedFirst);
+    const [missed] = listRequiredUnreadParts(decided.decisions, options.laws, new Set(surveyed.unread.keys()));
+    if (missed !== undefined) throw new PositionUnread(missed, surveyed.unread.get(missed) ?? '');
+    if (!decided.fits && !options.withRepairs) return decided;
+    const unread = decided.decisions.filter(({ part, choice }) => {
+      return getSetId(choice) !== undefined && !damage.has(toStateKey(part, choice));
+    });
+    if (unread.length === 0) return decided;
+    const found = await mapConcurrent(
+      unread,
+      (each) => findDamage(ctx, surveyed, each, options.verify),
+      VERIFY_CONCURRENCY,
+    );
+    for (const [index, { part, choice }] of unread.entries()) damage.set(toStateKey(part, choice), found[index]);
+  }
+}
+
+const VERIFY_CONCURRENCY = 4;
+
+const getSetId = (choice: Decision['choice']): string | undefined => ('set' in choice ? choice.set : undefined);
+
+const toStateKey = ({ id }: Part, choice: Decision['choice']): string => `${id} ${getSetId(choice)}`;
+
+function withDamage(part: Part, damage: ReadonlyMap<string, string | undefined>): Part {
+  const markDamage = (state: State): State => {
+    const against = damage.get(toStateKey(part, state.choice));
+    return against === undefined ? state : { ...state, against };
+  };
+  return { ...part, states: part.states.map(markDamage) };
+}
+
+/**
+ * Verifies the files of a chosen state, and describes any damage. Rejects with `VaultUnavailable` if the whole vault is
+ * unreadable.
+ */
+async function findDamage(
+  ctx: BaseContext,
+  { reports }: PartSurvey,
+  { part, choice }: Decision,
+  verify: VerifySetOptions,
+): Promise<string | undefined> {
+  const set = getSetId(choice) ?? '';
+  const report = reports.get(set);
+  if (report === undefined) return undefined;
+  ctx.report({ type: 'progress', message: `reading every byte of ${part.id} in ${set}` });
+  const component = part.id.slice(part.node.length + 1);
+  const verified = await loadVerifiedSet(report, verify);
+  for (let isRetry = false; ; isRetry = true) {
+    try {
+      const findings = await verifyComponentBytes(verified, component, verify);
+      const wrong = findings.filter(({ level }) => level === 'violation').map(({ text }) => text);
+      return wrong.length === 0 ? undefined : `damaged: ${wrong.join('; ')}`;
+    } catch (error) {
+      if (!(error instanceof VaultUnavailable)) throw error;
+      // Read the manifest too: a short outage of the whole vault must not make the plan use an older set.
+      const [node = '', seq = ''] = set.split('/');
+      await Array.fromAsync(verify.vault.read(getManifestKey(node, Number(seq))));
+      if (isRetry) return `cannot be read: ${error.message}`;
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import { ACCEPTABLE_HAZARDS, type PassedOver } from '../../../../core/restore/choose-set.ts';
+import { LogMissing, type Point } from '../../../../core/restore/points.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import { findSet } from '../../../../vault/manifests.ts';
+import { type VerifySetOptions, verifySingleSet } from '../../../../vault/verify/verified-set.ts';
+import type { Context, VaultContext } from '../../../shared/context.ts';
+import { chooseFrom, createMissingKeyError, resolveSetNode } from '../choose-set.ts';
+import { findConfiguredContext } from '../configured-context.ts';
+import { compareCandidates, readVaultNetwork, type VaultNetwork } from '../network/vault-nodes.ts';
+import { configuredParts, listInvariants } from '../parts.ts';
+import { mapPointsByComponent, resolveRestorePoints, timeOf } from '../points.ts';
+import type { RestorePlanRequest } from '../request.ts';
+import type { ChosenSet } from './set-plan.ts';
+import { getSetPolicy } from './set-warnings.ts';
+
+export interface NodeChoice extends ChosenSet {
+  /** Undefined if the node is planned without a config. */
+  readonly configured: Context | undefined;
+  readonly verify: VerifySetOptions;
+  /** For a restore by transaction logs: the points in time, by component. */
+  readonly points: ReadonlyMap<string, Point> | undefined;
+  /** Undefined if the node's protocol does not compare nodes. */
+  readonly network: VaultNetwork | undefined;
+  readonly passedOver: readonly PassedOver[];
+}
+
+interface ChoiceOptions extends Pick<ChosenSet, 'vault' | 'now'> {
+  /** The sets that were just planned for other nodes. */
+  readonly earlier: readonly string[];
+}
+
+/** Chooses the set, and any points in time, that one node is restored from. Rejects like `chooseFrom`. */
+export async function chooseNodeSet(
+  ctx: VaultContext,
+  request: RestorePlanRequest,
+  { vault, now, earlier }: ChoiceOptions,
+): Promise<NodeChoice> {
+  const { accept = [], only } = request;
+  const verify = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingKeyError();
+  const set = request.set === undefined ? undefined : (await findSet(vault, request.set, request.node)).id;
+  const node = set?.split('/')[0] ?? (await resolveSetNode(vault, request.node));
+  const found = findConfiguredContext(ctx);
+  // If the caller named the vault, a node that is not in the config is planned as on a new machine.
+  const configured =
+    ctx.access.vault === undefined || found?.config.nodes.some(({ name }) => name === node) ? found : undefined;
+  const points = request.at === undefined ? undefined : await chooseNodePoints(configured, request, node);
+  const to = findSealDeadline(points, request.to, found?.config.timeZone);
+  const criteria = { accept, ...(to && { to }), ...(set !== undefined && { set }) };
+  // A restore to a point in time takes only its settings from a set.
+  const isFromSet = points === undefined;
+  const lost = only === undefined ? node : `${node}/${only}`;
+  const network = await readVaultNetwork(
+    [lost],
+    configured,
+    { ...verify, ...(isFromSet ? criteria : { accept }), now },
+    earlier,
+  );
+  const choice = await chooseFrom(node, criteria, now, {
+    ...verify,
+    ...getSetPolicy(configured, node),
+    ...(network && isFromSet && { compared: compareCandidates(network, node, only) }),
+    full: request.full === true,
+    note: (message) => ctx.report({ type: 'progress', message }),
+  });
+  const accepted = choice.accepted.flatMap(({ hazard, why }) => {
+    const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
+    return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
+  });
+  const verified = await verifySingleSet(node, choice.chosen.seq, verify);
+  return { set: verified, accepted, vault, now, configured, verify, points, network, passedOver: choice.passedOver };
+}
+
+/** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */
+async function chooseNodePoints(
+  ctx: Context | undefined,
+  request: RestorePlanRequest,
+  node: string,
+): Promise<ReadonlyMap<string, Point>> {
+  const parts = ctx === undefined ? [] : configuredParts(ctx).filter((part) => part.node === node);
+  if (ctx === undefined || parts.length === 0) throw new LogMissing(node, 'the config has no databases of it');
+  const { points, unlogged } = await resolveRestorePoints(ctx, request, parts, listInvariants(parts));
+  const [first] = unlogged;
+  if (first !== undefined) throw new LogMissing(...first);
+  return mapPointsByComponent(parts, points);
+}
+
+/** The time by which the set must be sealed. A set that supplies the settings must be older than every point. */
+function findSealDeadline(
+  points: ReadonlyMap<string, Point> | undefined,
+  to: string | undefined,
+  timeZone = 'UTC',
+): Date | undefined {
+  if (points !== undefined) return new Date(Math.min(...[...points.values()].map(({ at }) => at)));
+  return to === undefined ? undefined : timeOf(to, timeZone);
+}

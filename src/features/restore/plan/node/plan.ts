@@ -1,0 +1,104 @@
+import { getUsableDeadline } from '../../../../core/restore/choose-set.ts';
+import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
+import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
+import { sha256 } from '../../../../io/digest.ts';
+import { findChainSet } from '../../../../vault/chain/chain-set.ts';
+import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
+import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import { withReadCache } from '../../../../vault/verify/read-cache.ts';
+import type { VaultContext } from '../../../shared/context.ts';
+import { UsageError } from '../../../shared/usage-error.ts';
+import { takenAt } from '../../apply/age.ts';
+import { type ChainPlanResult, planChainRestore } from '../../chain-plan.ts';
+import { writePlan } from '../../plan-file.ts';
+import { chainMeant } from '../../settings.ts';
+import { nodesFor, withOwnNode } from '../choose-set.ts';
+import { formatApplyCommands, formatPlanCommand } from '../commands.ts';
+import { compareOtherNodes, describeOtherNode } from '../network/vault-nodes.ts';
+import { misfitsOf } from '../other-nodes.ts';
+import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
+import { writeNodeRunbook } from '../runbooks/node.ts';
+import { chooseNodeSet, type NodeChoice } from './choose.ts';
+import { addMemberSteps, readMembersOutsidePlan } from './outside-members.ts';
+import type { PlannedNode } from './planned.ts';
+import { runPreflight } from './preflight.ts';
+import { buildSetPlan } from './set-plan.ts';
+import { getSetPolicy, reportSetWarnings } from './set-warnings.ts';
+
+export interface NodePlanResult extends PlannedNode {
+  readonly kind: 'node';
+  readonly status: 'planned';
+  /** The runbook's file, if one was requested. */
+  readonly runbook?: string;
+}
+
+/** Plans the restore of one node or chain. `earlier`: the sets that were just planned for other nodes. */
+export async function planNodeRestore(
+  ctx: VaultContext,
+  original: RestorePlanRequest,
+  earlier: readonly string[] = [],
+): Promise<NodePlanResult | ChainPlanResult> {
+  const now = ctx.clock.now();
+  const vault = withReadCache(await ctx.openVault());
+  const request = await withOwnNode(ctx, original, await nodesFor(vault, original.set));
+  if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
+  const chainSet = request.set === undefined ? undefined : await findChainSet(vault, request.set, request.node);
+  const chain = request.set === undefined ? await chainMeant(vault, request.node) : chainSet?.node;
+  if (chain !== undefined) {
+    assertCompleteChain(chain, request);
+    return planChainRestore(ctx, request, chain, vault, chainSet);
+  }
+  const planned = await buildNodePlan(ctx, request, await chooseNodeSet(ctx, request, { vault, now, earlier }));
+  const result = { kind: 'node', status: 'planned', ...planned } as const;
+  return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
+}
+
+function assertCompleteChain(node: string, { to, only, at }: RestorePlanRequest): void {
+  if (to === undefined && only === undefined && at === undefined) return;
+  throw new UsageError(
+    `${node} is a chain, and is restored from genesis to its newest block`,
+    'Leave out --to, --only and --at: other nodes would send newer blocks again anyway.',
+  );
+}
+
+/** Builds the plan for the chosen set, compares it with the other nodes, and writes it. */
+async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, chosen: NodeChoice): Promise<PlannedNode> {
+  const { configured, verify, set, points, network, vault, now } = chosen;
+  const { identity, accept = [] } = request;
+  const { plan: setPlan, names } = await buildSetPlan(ctx, request, configured, chosen);
+  const decided = points === undefined ? setPlan : toPointInTimePlan(setPlan, points, sha256);
+  const sameNetwork = configured?.config.network === decided.network ? configured : undefined;
+  const outside = await readMembersOutsidePlan(vault, sameNetwork, decided, set);
+  const plan = { ...addMemberSteps(decided, outside), foreseen: await runPreflight(configured, decided, set) };
+
+  const choices = listPlannedChoices(plan);
+  const conflicts = sameNetwork === undefined ? [] : await misfitsOf(sameNetwork, sameNetwork, choices, verify);
+  const otherNodes = network === undefined ? [] : compareOtherNodes(network, choices);
+  const commandOptions = { vault: ctx.access.vault ?? vault.url, accept, identity };
+  const aboutOthers = otherNodes.map((other) => {
+    const message = describeOtherNode(other, (id) => formatPlanCommand(ctx, commandOptions, id));
+    if (other.set === null) ctx.report({ type: 'warning', message });
+    return message;
+  });
+
+  const at = findEarliestRestorePoint(plan);
+  const file = request.out ?? `restore-${plan.node}-${at === undefined ? plan.seq : 'log'}.json`;
+  plan.after.unshift(
+    ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
+  );
+  await writePlan(ctx.resolvePath(file), plan);
+  const { restore: policy } = getSetPolicy(configured, plan.node).protocolNamed(plan.protocol);
+  return {
+    plan,
+    names,
+    file,
+    until: getUsableDeadline(at ?? takenAt(set), policy).toISOString(),
+    misfits: conflicts.map(({ text }) => text),
+    network: { otherNodes, aboutOthers, outside },
+    passedOver: chosen.passedOver,
+    drill: await findNewestPassedDrill(vault, plan.node, await loadTrustedKeys(vault, verify.publicKeys)),
+    full: request.full === true,
+    now,
+    ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
+  };
+}

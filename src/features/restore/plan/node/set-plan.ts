@@ -1,0 +1,223 @@
+import { randomUUID } from 'node:crypto';
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { Instant } from '../../../../core/names.ts';
+import {
+  NoTarget,
+  PartialRestore,
+  type PlanInput,
+  type PlannedTarget,
+  planRestore,
+  type RestorePlan,
+} from '../../../../core/restore/plan.ts';
+import { getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
+import { SNAPSHOT_CONTENT } from '../../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { sha256 } from '../../../../io/digest.ts';
+import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import { getProtocol, listFetchedComponents } from '../../../../protocols/registry.ts';
+import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import { ForeignDatabase } from '../../../backup/capture/positions.ts';
+import { askedOr } from '../../../backup/in-progress.ts';
+import { getNode } from '../../../shared/config.ts';
+import type { Context, VaultContext } from '../../../shared/context.ts';
+import type { PreparedNode } from '../../../shared/nodes.ts';
+import { goingOn } from '../../apply/earlier-plan.ts';
+import { type NamesNow, namesNow } from '../../apply/names-now.ts';
+import { type PlacesOptions, serverName } from '../../apply/places.ts';
+import { formatFetchCommand } from '../commands.ts';
+import { buildStopAndStartSteps } from '../deployment-steps.ts';
+import { prepareStopped } from '../prepare-stopped.ts';
+import { restoreSources } from '../sources.ts';
+import { addVolumeSteps } from '../volumes/steps.ts';
+import { findRegionCopies, type RegionCopies } from './other-region.ts';
+
+/** The parts of a request that affect the plan for a chosen set. */
+export interface SetPlanOptions {
+  readonly only?: string;
+  /** Components that fit with everything that stays. */
+  readonly fitting?: readonly string[];
+  readonly identity?: string | undefined;
+}
+
+export interface ChosenSet {
+  readonly set: VerifiedSet;
+  readonly accepted: RestorePlan['accepted'];
+  readonly vault: Vault;
+  readonly now: Date;
+}
+
+/**
+ * Builds the plan for a set, and reads the names that its databases would get now. `configured` is undefined if the
+ * node is planned without a config.
+ */
+export async function buildSetPlan(
+  ctx: VaultContext,
+  request: SetPlanOptions,
+  configured: Context | undefined,
+  { set, accepted, vault, now }: ChosenSet,
+): Promise<{ plan: RestorePlan; names: ReadonlyMap<string, NamesNow> }> {
+  const { network, node: name, protocol } = set.manifest.value;
+  const known = configured !== undefined && (ctx.access.vault === undefined || configured.config.network === network);
+  const found = known
+    ? await prepareStopped(configured, getNode(configured.config, name), vault, set.manifest)
+    : undefined;
+  const { artifacts } = set.proof;
+  const copies =
+    configured !== undefined && known ? await findRegionCopies(configured, vault, set.manifest) : undefined;
+  const formatFetch = (component: string, file: string, isEncrypted: boolean) =>
+    formatFetchCommand(ctx, { vault, set: set.report.set, component, file, isEncrypted, identity: request.identity });
+  const input: PlanInput = {
+    id: randomUUID(),
+    createdAt: Instant.parse(now.toISOString()),
+    vault: vault.url,
+    manifest: set.manifest,
+    digest: sha256,
+    artifacts: Object.fromEntries(artifacts.map(({ component, artifact }) => [component, artifact])),
+    targets: await resolveTargets(set, found?.node, { vault, copies: copies?.snapshots }, (component, isEncrypted) =>
+      formatFetch(component, 'FILE', isEncrypted),
+    ),
+    notes: mergeNotes(
+      listIdentityNotes(set),
+      found === undefined ? {} : listUnconfirmedNameNotes(found),
+      copies?.notes ?? {},
+    ),
+    accepted,
+    deployment: await buildStopAndStartSteps(configured, found?.node, getProtocol(protocol)),
+    protocol: getProtocol(protocol),
+  };
+  const formatClaimCommand = (component: string, file: string) => {
+    const isEncrypted = input.artifacts[component]?.encodings.includes('age') === true;
+    return formatFetch(component, file, isEncrypted);
+  };
+  if (configured === undefined || found === undefined) {
+    return {
+      plan: addVolumeSteps(
+        planRestore({ ...input, ...pickSelection(request) }),
+        set.manifest.value,
+        undefined,
+        formatClaimCommand,
+      ),
+      names: new Map(),
+    };
+  }
+  const options = () => resolveTargetOptions(configured, found.node);
+  const plan = addVolumeSteps(
+    await planOrContinue(input, request, options),
+    set.manifest.value,
+    found.node.node,
+    formatClaimCommand,
+  );
+  return { plan, names: await readNamesIfReachable(async () => namesNow(plan, set, await options())) };
+}
+
+const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only' | 'fitting'> => ({
+  ...(only !== undefined && { only }),
+  ...(fitting !== undefined && { fitting }),
+});
+
+/** Builds the plan. With `only`, it may continue a set whose other databases were just restored. */
+async function planOrContinue(
+  input: PlanInput,
+  request: SetPlanOptions,
+  options: () => Promise<PlacesOptions>,
+): Promise<RestorePlan> {
+  try {
+    return planRestore({ ...input, ...pickSelection(request) });
+  } catch (error) {
+    if (!(error instanceof PartialRestore) || request.only === undefined) throw error;
+    const { only } = request;
+    const complete = planRestore(input);
+    const components = complete.components.filter(({ target }) => target.kind === 'database');
+    const { answer: rest } = await askedOr(
+      async () => goingOn({ ...complete, components }, only, await options()),
+      undefined,
+    );
+    if (rest === undefined) throw error;
+    return rest;
+  }
+}
+
+async function resolveTargetOptions(ctx: Context, node: PreparedNode): Promise<PlacesOptions> {
+  const sources = await restoreSources(ctx, node);
+  const source = (component: string): PostgresSource => {
+    const found = sources.get(component);
+    if (found === undefined) throw new NoTarget(component);
+    return found;
+  };
+  return { source, environment: ctx.childEnv };
+}
+
+/** Resolves to an empty map if the databases are unreachable. */
+async function readNamesIfReachable(
+  read: () => Promise<ReadonlyMap<string, NamesNow>>,
+): Promise<ReadonlyMap<string, NamesNow>> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof LedgerholdError && !(error instanceof ForeignDatabase)) return new Map();
+    throw error;
+  }
+}
+
+/**
+ * Notes on what a new node can do with the captured node's identity. Each appears once, at the last component that has
+ * it.
+ */
+function listIdentityNotes({ proof: { protocol, receipts } }: VerifiedSet): Record<string, string[]> {
+  const components = new Map<string, string>();
+  for (const [component, { end }] of receipts) {
+    const reading = end?.value.reading;
+    const identity = reading?.status === 'known' ? reading.identity : null;
+    const note = identity === null ? undefined : protocol?.restore.identityNote?.(identity);
+    if (note !== undefined) components.set(note, component);
+  }
+  return Object.fromEntries([...components].map(([note, component]) => [component, [note]]));
+}
+
+/** Merges notes by component. */
+function mergeNotes(...all: readonly Readonly<Record<string, string[]>>[]): Record<string, string[]> {
+  const entries = Map.groupBy(all.flatMap(Object.entries<string[]>), ([component]) => component);
+  return Object.fromEntries([...entries].map(([component, notes]) => [component, notes.flatMap(([, each]) => each)]));
+}
+
+/** Notes on databases whose names the deployment did not confirm. */
+function listUnconfirmedNameNotes({
+  node,
+  silent,
+}: Awaited<ReturnType<typeof prepareStopped>>): Record<string, string[]> {
+  if (silent === undefined) return {};
+  const note = `${silent.message}; the database is the one that the set was captured from`;
+  const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
+  return Object.fromEntries(queried.map(([component]) => [component, [note]]));
+}
+
+/** The target of each component: a snapshot, the config's database, or without a config a file. */
+async function resolveTargets(
+  { manifest, proof }: VerifiedSet,
+  node: PreparedNode | undefined,
+  { vault, copies }: { readonly vault: Vault; readonly copies: RegionCopies['snapshots'] | undefined },
+  formatFetch: (component: string, encrypted: boolean) => string,
+): Promise<PlanInput['targets']> {
+  const targets: Record<string, PlannedTarget> = {};
+  // A node with databases is stopped during the restore, so nothing can be restored through its API.
+  const intoNode =
+    node === undefined || node.databases.size > 0
+      ? []
+      : listFetchedComponents(node.node).filter(({ restoreIntoNode: putBack }) => putBack);
+  for (const { component, artifact } of proof.artifacts) {
+    const source = node?.databases.get(component);
+    const running = intoNode.find((each) => each.component === component);
+    if (artifact.content === SNAPSHOT_CONTENT) {
+      targets[component] = { snapshot: copies?.get(component) ?? (await readSnapshotReference(vault, artifact)) };
+    } else if (source !== undefined) {
+      const volume = getVolumeSnapshotId(manifest.value, component);
+      targets[component] = { server: serverName(source), database: parseConnection(source).database, volume };
+    } else if (running !== undefined) {
+      targets[component] = { node: running.source.at };
+    } else {
+      targets[component] = { how: formatFetch(component, artifact.encodings.includes('age')) };
+    }
+  }
+  return targets;
+}

@@ -1,0 +1,60 @@
+import type { AcceptableHazard } from '../../../core/restore/choose-set.ts';
+import type { VaultContext } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import type { ClientFlags } from '../settings.ts';
+import type { PointOptions } from './points.ts';
+
+/** What to restore. Without any field: the newest usable set of the only node. */
+export interface RestorePlanRequest extends ClientFlags, PointOptions {
+  readonly node?: string;
+  /** `node/number`, a number, a slot, or `latest`. */
+  readonly set?: string;
+  /** The latest time of the set. Without a zone, it is in the config's time zone. */
+  readonly to?: string;
+  /** The one component to restore. */
+  readonly only?: string;
+  /** Lost nodes, or databases as `node/component`. Plans the whole network. */
+  readonly lost?: readonly string[];
+  /** With `lost`: plan the others even if no set fits for some components. */
+  readonly withRepairs?: boolean;
+  readonly accept?: readonly AcceptableHazard[];
+  /** Verify every byte of the set first. */
+  readonly full?: boolean;
+  /** The age identity file, or `kms`. */
+  readonly identity?: string;
+  /** The new file for the plan, or the new folder for a network's plans. */
+  readonly out?: string;
+  /** Also write a runbook next to a node's plan. */
+  readonly runbook?: boolean;
+  /** For a chain: the data directory in the printed commands. */
+  readonly datadir?: string;
+  /** For a chain: URLs of surviving nodes that are not in the config. */
+  readonly survivor?: readonly string[];
+  /** For a chain: other copies of its history. */
+  readonly compare?: readonly string[];
+}
+
+/**
+ * The fields that a kind of plan cannot honour. The kind depends on the config and the vault, so the caller cannot
+ * check this.
+ */
+const UNSUPPORTED = {
+  network: ['set', 'to', 'only', 'node', 'client', 'datadir', 'genesis', 'binary'],
+  servers: ['set', 'to', 'only', 'vault', 'accept', 'full', 'withRepairs', 'client', 'datadir'],
+  'point-in-time': ['set', 'to', 'vault'],
+};
+
+/** Throws `UsageError` if the request has a field that this kind of plan would ignore. */
+export function assertSupportedRequest(
+  { access }: VaultContext,
+  request: RestorePlanRequest,
+  kind: keyof typeof UNSUPPORTED,
+): void {
+  const fields = Object.entries({ ...request, ...access });
+  const [name] = fields.find(([key, value]) => UNSUPPORTED[kind].includes(key) && value !== undefined) ?? [];
+  if (name === undefined) return;
+  const option = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  const other =
+    kind === 'network' ? '--lost, which chooses the sets of all nodes' : '--at, which restores by transaction logs';
+  throw new UsageError(`--${option} does not go with ${other}`, 'Leave one of them out.');
+}

@@ -1,0 +1,136 @@
+import type { DrillRecord } from '../../../../core/sets/drill.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
+import type { BaseContext } from '../../../shared/context.ts';
+import { formatMilliseconds } from '../../../shared/format.ts';
+import { writeNewFile } from '../../../shared/new-file.ts';
+import type { PlannedNode } from '../node/planned.ts';
+import { formatBullets, formatCodeBlock, formatSection, formatStep } from './markdown.ts';
+import { APPROVAL_TITLE, describeTarget, formatForkWarning, OTHER_NODES_TITLE } from './wording.ts';
+
+export interface NodeRunbookInput {
+  readonly planned: PlannedNode;
+  /** The command that undoes the restore; undefined if no database is replaced. */
+  readonly undo: string | undefined;
+}
+
+/** Writes a node's runbook next to its plan. Resolves to the name of the file. */
+export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): Promise<string> {
+  const { plan, file } = planned;
+  const replaces = plan.components.some(({ target }) => target.kind === 'database' || target.kind === 'rds');
+  const undo = replaces
+    ? ctx.formatCommand(['restore', 'apply', quoteShellPath(file), '--fenced', '--undo'])
+    : undefined;
+  const page = `${file.replace(/\.json$/, '')}.md`;
+  const text = formatNodeRunbook({ planned, undo })
+    .join('\n')
+    .replaceAll(/\n{3,}/g, '\n\n');
+  await writeNewFile(ctx.resolvePath(page), `${text}\n`);
+  return page;
+}
+
+/** Formats the restore of one node as a Markdown runbook. */
+export function formatNodeRunbook(input: NodeRunbookInput): string[] {
+  const { planned, undo } = input;
+  const { plan, names, file, until, misfits, drill } = planned;
+  const { node, set, sealedAt, createdAt, components, deployment, loses, returns = [], after } = plan;
+  const others = planned.network?.aboutOthers ?? [];
+  const running = hasTarget(planned, 'node');
+  const steps = [
+    formatSection(running ? 'Prepare' : 'Stop the node', deployment.stop.flatMap(formatStep)),
+    formatSection('Run this on the server', formatStatements(planned, 'before')),
+    ...(components.every(({ target }) => target.kind === 'file') ? [] : formatApplySections(input)),
+    formatSection('Run this in the restored database', formatStatements(planned, 'after')),
+    formatSection(running ? 'Go on' : 'Start the node', deployment.start.flatMap(formatStep)),
+    formatSection('Afterwards', formatBullets(after)),
+  ].filter((lines) => lines.length > 0);
+  return [
+    `# Restore of ${node}`,
+    '',
+    `From ${set}, the state of ${sealedAt}. Planned at ${createdAt}, usable until ${until}.`,
+    `Run the commands in this order, from the folder with \`${file}\`.`,
+    ...formatSection('Other nodes', others.length === 0 ? [] : [OTHER_NODES_TITLE, '', ...formatBullets(others)]),
+    ...formatSection('Do not', [
+      ...(misfits.length === 0 ? [] : [formatForkWarning(plan), '', ...formatBullets(misfits), '']),
+      ...formatBullets(listDangers(running, undo !== undefined)),
+    ]),
+    ...formatSection('How long it takes', [
+      ...formatDrillTimes(drill),
+      ...(running ? ['', 'A drill only reads the set, and touches no node. The node’s import can take hours.'] : []),
+    ]),
+    ...formatSection('What comes back', [
+      '| component | where |',
+      '|---|---|',
+      ...components.map(
+        ({ component, target }) => `| ${component} | ${describeTarget(target, names.get(component))} |`,
+      ),
+      ...returns.map((text) => `| by itself | ${text} |`),
+    ]),
+    ...steps.flatMap((lines, index) => lines.map((line) => line.replace(/^## /, `## ${index + 1}. `))),
+    ...formatSection('If it does not run well', [
+      ...(hasTarget(planned, 'rds') ? ['Stop the node again, and switch it back to the old endpoints.'] : []),
+      ...(hasTarget(planned, 'volume')
+        ? ['Stop the node again, and make a claim for the old PersistentVolume. The steps above have kept it.']
+        : []),
+      ...(undo === undefined
+        ? []
+        : ['Stop the node again, then go back to the old databases:', ...formatCodeBlock(undo)]),
+    ]),
+    ...formatSection('What is lost', formatBullets(loses)),
+  ];
+}
+
+const hasTarget = ({ plan }: PlannedNode, kind: string): boolean =>
+  plan.components.some(({ target }) => target.kind === kind);
+
+const listDangers = (running: boolean, replaces: boolean): string[] => [
+  ...(running ? [] : ['Do not start the node before the restore has succeeded. A forked node looks healthy at first.']),
+  'Do not start the old node again, nor a second copy: two nodes with the same keys can lose what the node owns.',
+  'Do not change the file of the plan. If it no longer fits, make a new one.',
+  ...(replaces ? ['Do not remove the old databases before the node runs well: they are the way back.'] : []),
+];
+
+/** Formats the SQL that only a superuser can run. */
+const formatStatements = ({ plan: { foreseen = [] } }: PlannedNode, when: 'before' | 'after'): string[] =>
+  foreseen
+    .filter((each) => each.when === when)
+    .flatMap(({ component, why, make }) => [`- ${component}: ${why}:`, ...formatCodeBlock(make)]);
+
+/** The steps around `restore apply`. */
+const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
+  formatSection('Check', [
+    ...formatCodeBlock(planned.preview),
+    `Expect: \`${planned.plan.set} is sound\`, and no line with \`in use by\`.`,
+  ]),
+  formatSection(
+    'Let somebody approve it',
+    planned.approve === undefined ? [] : [`${APPROVAL_TITLE}:`, ...formatCodeBlock(planned.approve)],
+  ),
+  formatSection('Restore', [
+    ...formatCodeBlock(planned.apply),
+    `Expect: \`${planned.plan.node} is restored from ${planned.plan.set}\`. If its exit code is not 0:`,
+    '',
+    '| code | do |',
+    '|---|---|',
+    '| 1 | Do not start the node. Do what the message says: the set is damaged, or the database lacks something |',
+    '| 3 | Do not start the node before you have checked what the message names |',
+    '| 4 | Something did not answer. Run the same command again: it continues |',
+    '| 5 | It was refused, and says why: often a program is still connected. Stop it, and run the same command again |',
+  ]),
+  formatSection(
+    'Switch the node to the new endpoints',
+    hasTarget(planned, 'rds') ? ['`restore apply` has printed them. The old instances have not changed.'] : [],
+  ),
+];
+
+function formatDrillTimes(drill: DrillRecord | undefined): string[] {
+  if (drill === undefined)
+    return ['No drill has passed yet, so nobody knows. `ledgerhold drill` measures it, and changes nothing.'];
+  const { set, endedAt, steps, rtoMilliseconds } = drill;
+  return [
+    `${formatMilliseconds(rtoMilliseconds)} in the last drill that passed, of ${set} at ${endedAt}:`,
+    '',
+    '| step | time |',
+    '|---|---|',
+    ...steps.map(({ name, milliseconds }) => `| ${name} | ${formatMilliseconds(milliseconds)} |`),
+  ];
+}

@@ -1,0 +1,78 @@
+import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { RestorePlan, Target } from '../../../../core/restore/plan.ts';
+import { describeOutsideMembers } from '../../../../core/sets/outside-members.ts';
+import type { NamesNow } from '../../apply/names-now.ts';
+
+// The sentences that the runbooks share with the printed plans.
+
+export const APPROVAL_TITLE = 'Another person runs this first, under their own user name';
+
+export const OTHER_NODES_TITLE =
+  'Compared with the sets of other nodes in the vault, not with what these nodes have now:';
+
+export const formatForkWarning = ({ node }: RestorePlan): string =>
+  `Do not apply this plan alone: the network would fork. Make one with \`ledgerhold restore plan --lost ${node}\`.`;
+
+export const PREFLIGHT_TITLES = {
+  before: 'Run this on the server first, as a superuser:',
+  after:
+    'Left out unless the configuration has `superuser` beside `url`. A superuser can also run it in the restored database:',
+};
+
+export function describeTarget(target: Target, now: NamesNow | undefined): string {
+  switch (target.kind) {
+    case 'file':
+      return `as a file, by \`${target.how}\``;
+    case 'node':
+      return `into the node that runs at ${target.at}; what it has already stays`;
+    case 'volume':
+      return `database ${target.database} on ${target.server}, with its volume from the snapshot ${target.snapshot}`;
+    case 'rds':
+      if (target.log !== undefined) {
+        return `as it was at ${target.log.to}, as ${target.beside}; ${target.log.source} does not change`;
+      }
+      return `snapshot ${target.snapshot.id} as ${target.beside}; ${target.snapshot.source} does not change`;
+    case 'database': {
+      const { beside, keptAs } = now ?? target;
+      const old = keptAs === null ? 'there is no old one' : `the old one is kept as ${keptAs}`;
+      return `database ${target.database} on ${target.server}; restored as ${beside}, ${old}`;
+    }
+  }
+}
+
+type PlannedPart = NetworkPlan['parts'][number];
+
+export const OUTSIDE_MEMBERS_TITLE = 'See to the members that are not in the config';
+
+export const describeMembers = ({ outside = [] }: { readonly outside?: Readonly<NetworkPlan['outside']> }): string[] =>
+  outside.flatMap(describeOutsideMembers);
+
+export const describeOtherNodes = ({ cautions }: NetworkPlan): string[] =>
+  cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);
+
+/** Troubleshooting for a server that is restored from archived WAL. */
+export const SERVER_TROUBLESHOOTING = [
+  'PostgreSQL ends with “recovery ended before configured recovery target was reached”: its archive lacks a later commit. Plan again with an earlier --at.',
+  'To go back, stop the nodes and PostgreSQL, and start it with the old data folder.',
+];
+
+export const formatPartId = ({ node, component }: Pick<PlannedPart, 'node' | 'component'>): string =>
+  `${node}/${component}`;
+
+export function describeChoice({ lost, choice }: PlannedPart): string {
+  if (choice.kind === 'stay') return 'stays as it is';
+  if (choice.kind === 'repair') return 'needs a repair';
+  if (choice.kind === 'time') return `${lost ? 'comes back' : 'survives, but goes back'} to ${choice.at}, by its log`;
+  return lost ? `comes back from ${choice.set}` : `survives, but goes back to ${choice.set}`;
+}
+
+export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]): string =>
+  text.startsWith(about) ? text : `${about}: ${text}`;
+
+export const describeWait = (wait: NetworkPlan['waits'][number]): string => `${formatPartId(wait)}: ${wait.text}`;
+
+/** What the operator must check and wait for after the nodes have started. */
+export const describeFollowUps = ({ cautions, waits }: NetworkPlan): string[] => [
+  ...cautions.filter(({ kind }) => kind !== 'node').map(describeCaution),
+  ...waits.map(describeWait),
+];

@@ -1,0 +1,139 @@
+import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import type { Part } from '../../../core/restore/fit.ts';
+import { listAffectedParts } from '../../../core/restore/network-plan.ts';
+import { listComponentRestores, listFitTimes, type RestoreEntry } from '../../../core/restore/restore-log.ts';
+import { type Promotion, queryPromotion } from '../../../io/postgres/replication/promotion.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { readRestoreEntries } from '../../../vault/restores.ts';
+import type { SetReport } from '../../../vault/verify/verify.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { restoresOn } from '../apply/marks.ts';
+import {
+  type AssessedParts,
+  addSetStates,
+  readStoredSets,
+  type StoredSet,
+  type SurveyOptions,
+} from './network/stored-sets.ts';
+import {
+  type ConfiguredPart,
+  listInvariants,
+  prepareStoppedNode,
+  readAgeLimit,
+  readCurrentPosition,
+  withSnapshot,
+} from './parts.ts';
+
+/** A component that survives cannot be compared with what would be restored. */
+export const PositionUnread = defineError('PositionUnread', 'unknown', (part: string, why: string) => [
+  `${part} survives, but its position cannot be read: ${why}`,
+  `Let its database answer, or name it with --lost if it is lost too.`,
+]);
+
+/** The input for choosing a state for each part. */
+export interface PartSurvey extends AssessedParts {
+  /** The verification report of each set. */
+  readonly reports: ReadonlyMap<string, SetReport>;
+  /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */
+  readonly unread: ReadonlyMap<string, string>;
+}
+
+/** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
+export async function surveyParts(
+  ctx: Context,
+  configured: readonly ConfiguredPart[],
+  lost: ReadonlySet<string>,
+  options: SurveyOptions,
+): Promise<PartSurvey> {
+  const affected = listAffectedParts(configured, listInvariants(configured), lost).flatMap((id) => {
+    return configured.find((part) => part.id === id) ?? [];
+  });
+  const stored = await readStoredSets(new Set(affected.map(({ node }) => node)), options, ctx.config.aws);
+  const nodes = new Map<string, PreparedNode>();
+  const logs = new Map<string, readonly RestoreEntry[]>();
+  for (const { node, config } of affected) {
+    if (nodes.has(node)) continue;
+    nodes.set(node, await prepareStoppedNode(ctx, config, options.vault));
+    logs.set(node, await readRestoreEntries(options.vault, node, options.publicKeys));
+  }
+  const present = new Map<string, CurrentState>();
+  const inspectPart = async (part: ConfiguredPart): Promise<void> => {
+    const { id, node } = part;
+    const prepared = nodes.get(node);
+    if (prepared === undefined) return;
+    const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
+    const { restored = [], ...now } = await readCurrentState(ctx, part, known);
+    // The vault remembers a restore also after its old databases were removed.
+    const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
+    const { promotion } = now;
+    // Without `restore check`, only the server itself knows of its promotion.
+    const isKnown = promotion === undefined || recorded.some(({ at }) => at >= promotion.at);
+    const promoted = isKnown ? [] : [{ ...promotion, set: '' }];
+    present.set(id, { ...now, restored: [...restored, ...recorded, ...promoted] });
+  };
+  // Query lost servers concurrently, because each may hang until the connection times out.
+  await mapConcurrent(
+    affected.filter(({ id }) => lost.has(id)),
+    inspectPart,
+  );
+  // Read readers before their sources, because the network advances between the reads.
+  for (const part of affected) if (!lost.has(part.id)) await inspectPart(part);
+  const bare = configured.map(({ id, node, component, role, reads, config }) => {
+    // Unaffected parts stay as they are, and nothing is compared with them.
+    const { states, restored } = present.get(id) ?? {
+      states: [{ choice: { kind: 'stay' }, at: options.now.getTime() }],
+    };
+    const fitted = listFitTimes(component, logs.get(node) ?? []);
+    return { id, node, component, role, reads, states, fitted, ...(restored && { restored }), ...readAgeLimit(config) };
+  });
+  const assessed = addSetStates(bare, stored, { ...options, laws: listInvariants(configured), lost });
+  const reports = [...stored.values()].flat().map(({ report }) => [report.set, report] as const);
+  const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
+  return { ...assessed, reports: new Map(reports), unread: new Map(unread) };
+}
+
+/** A part's current state, and its earlier restores. */
+interface CurrentState extends Pick<Part, 'states' | 'restored'> {
+  /** Why its position cannot be read, though it survives. */
+  readonly unread?: string;
+  readonly promotion?: Promotion;
+}
+
+interface PartContext {
+  readonly prepared: PreparedNode;
+  readonly isLost: boolean;
+  readonly sets: readonly StoredSet[];
+}
+
+async function readCurrentState(
+  ctx: Context,
+  part: ConfiguredPart,
+  { prepared, isLost, sets }: PartContext,
+): Promise<CurrentState> {
+  const source = prepared.databases.get(part.component);
+  const environment = ctx.childEnv;
+  const stay = { choice: { kind: 'stay' }, at: ctx.clock.now().getTime() } as const;
+  const unread = (why: string): CurrentState => ({
+    states: [{ ...stay, against: `its position cannot be read: ${why}` }],
+    unread: why,
+  });
+  // An RDS database is not queried: it is compared by time only.
+  if (source === undefined) return { states: isLost ? [] : [stay] };
+  try {
+    const marks = await restoresOn(source, { environment });
+    const restored = marks.flatMap(({ set, artifact, at }) => {
+      const artifacts = sets.find(({ candidate }) => candidate.id === set)?.ends.get(part.component)?.artifacts;
+      return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
+    });
+    if (isLost) return { states: [], restored };
+    const reading = await withSnapshot(source, environment, (query) => readCurrentPosition(part, prepared, query));
+    if (reading.status === 'unknown') return unread(reading.reason);
+    const promotion = await queryPromotion(source, { environment });
+    return { states: [{ ...stay, reading }], restored, ...(promotion && { promotion }) };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    // The server of a lost database may be gone too.
+    return isLost ? { states: [] } : unread(error.message);
+  }
+}

@@ -1,0 +1,155 @@
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { Instant, NodeName } from '../../../../src/core/names.ts';
+import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
+import { Run } from '../../../../src/core/sets/run.ts';
+import { checkRestore } from '../../../../src/features/restore/check.ts';
+import { planFailover } from '../../../../src/features/restore/failover.ts';
+import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/restore/plan/check/json.ts';
+import { RestorePlanJson, toRestorePlanJson } from '../../../../src/features/restore/plan/json.ts';
+import type { RestorePlanRequest } from '../../../../src/features/restore/plan/request.ts';
+import { planRestore } from '../../../../src/features/restore/plan.ts';
+import { readCheckablePlan } from '../../../../src/features/restore/plan-file.ts';
+import type { VaultContext } from '../../../../src/features/shared/context.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { createTestVaultContext, loadTestContext } from '../../../support/context.ts';
+import { assertMatchesSchema } from '../../../support/json-result.ts';
+import { backupToy, newKeys, reading } from '../../../support/sets/toy-sets.ts';
+
+const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z'];
+const NOW = '2026-11-02T00:00:00Z';
+const ROLES = ['app', 'participant'];
+const keys = newKeys();
+
+let cwd = '';
+const createOptions = () => ({ cwd, env: {}, clock: { now: () => new Date(NOW) } });
+const loadContext = () => loadTestContext(createOptions());
+
+async function plan(ctx: VaultContext, request: RestorePlanRequest) {
+  const result = await planRestore(ctx, request);
+  assertMatchesSchema(RestorePlanJson, toRestorePlanJson(result));
+  return result;
+}
+
+// One node with two sets. Its databases are unreachable.
+beforeEach(async () => {
+  cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-plan-'));
+  await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
+  const databases = ROLES.map(
+    (role) => `${role}: { postgres: { url: "postgres://canton@localhost/${role}?host=${cwd}" } }`,
+  );
+  await writeFile(
+    join(cwd, 'ledgerhold.yaml'),
+    `network: toy-net
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./signing-key.pem }
+nodes:
+  - { name: bank, protocol: canton, components: { ${databases.join(', ')} } }
+`,
+  );
+  const components = Run.shape.components.parse(ROLES.map((role) => ({ component: role, role })));
+  for (const [index, slot] of SLOTS.entries()) {
+    await backupToy(
+      { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now: () => new Date(slot) },
+      slot,
+      { node: NodeName.parse('bank'), protocol: 'canton', components },
+      {
+        app: reading('app', 'ingested-offset', 10 * index + 5),
+        participant: reading('participant', 'ledger-end', 10 * index + 7),
+      },
+    );
+  }
+});
+afterEach(() => rm(cwd, { recursive: true }));
+
+describe('planRestore', () => {
+  test('plans the newest set of the only node, and writes its runbook', async () => {
+    expect(await plan(await loadContext(), { runbook: true })).toMatchObject({
+      kind: 'node',
+      plan: { set: 'bank/2' },
+      file: 'restore-bank-2.json',
+      runbook: 'restore-bank-2.md',
+      apply: 'ledgerhold restore apply restore-bank-2.json --fenced',
+    });
+    expect(await readFile(join(cwd, 'restore-bank-2.md'), 'utf8')).toContain('restore-bank-2.json --fenced --undo');
+  });
+
+  test('writes a network plan with the plans of its nodes, and never into an existing folder', async () => {
+    const request = { lost: ['bank'], out: 'plans' };
+    expect(await plan(await loadContext(), request)).toMatchObject({
+      kind: 'network',
+      status: 'planned',
+      folder: 'plans',
+      plan: { restores: [{ set: 'bank/2' }], check: 'ledgerhold restore check plans/network.json' },
+    });
+    expect((await readdir(join(cwd, 'plans'))).toSorted()).toEqual(['bank-2.json', 'network.json', 'runbook.md']);
+    await expect(plan(await loadContext(), request)).rejects.toThrow('the folder plans exists');
+  });
+
+  test('writes nothing if no set is usable', async () => {
+    const ctx = await loadTestContext({ ...createOptions(), clock: { now: () => new Date('2030-01-01T00:00:00Z') } });
+    expect(await plan(ctx, { lost: ['bank'], out: 'plans' })).toMatchObject({ status: 'repair-needed', folder: null });
+    expect(await readdir(cwd)).not.toContain('plans');
+  });
+
+  test('plans each lost node from only a vault and its public key', async () => {
+    const ctx = createTestVaultContext(createOptions(), { vault: 'vault', publicKey: [keys.publicKey] });
+    expect(await plan(ctx, { lost: ['bank'] })).toMatchObject({
+      kind: 'nodes',
+      status: 'planned',
+      plans: [{ plan: { set: 'bank/2' } }],
+      conflicts: [],
+    });
+  });
+
+  test.each([
+    [{ lost: ['bank'], set: '1' }, '--set does not go with --lost'],
+    [{ at: 'latest', to: NOW }, '--to does not go with --at'],
+    [{ node: 'bank', set: 'shop/1' }, 'shop/1 is a set of shop, not of bank'],
+  ])('refuses %j', async (request, message) => {
+    await expect(plan(await loadContext(), request)).rejects.toThrow(message);
+  });
+});
+
+describe('checkRestore', () => {
+  test('does not pass a network whose databases are unreachable', async () => {
+    const ctx = await loadContext();
+    await plan(ctx, { lost: ['bank'], out: 'plans' });
+    const file = 'plans/network.json';
+    const result = await checkRestore(ctx, { plan: await readCheckablePlan(cwd, file), file });
+    expect(result).toMatchObject({
+      status: 'not-compared',
+      comparison: { open: [expect.stringMatching(/^bank\/app: /), expect.stringMatching(/^bank\/participant: /)] },
+    });
+    assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
+  });
+
+  test('does not pass a failover to an address that the config does not have, and repeats its follow-up steps', async () => {
+    const to = 'postgres://standby.invalid:5432/app';
+    const failover: FailoverPlan = {
+      format: 'ledgerhold/failover-plan/1',
+      createdAt: Instant.parse(NOW),
+      network: 'toy-net',
+      moves: [
+        { id: 'bank/app', from: 'old', to, gone: { kind: 'stopped' }, reading: reading('app', 'ingested-offset', 5) },
+      ],
+      promote: [],
+      start: [],
+      after: ['add the newest users again'],
+    };
+    const result = await checkRestore(await loadContext(), { plan: failover, file: 'failover.json' });
+    expect(result).toMatchObject({ status: 'not-compared', failover: { ahead: [], after: failover.after } });
+    expect(result.comparison.open).toContain(`bank/app: the config does not have its new address, ${to}`);
+    assertMatchesSchema(RestoreCheckJson, toRestoreCheckJson(result));
+  });
+});
+
+test('planFailover refuses a config without standbys', async () => {
+  const ctx = await loadContext();
+  await expect(planFailover(ctx, {})).rejects.toThrow('the config names no standby');
+  await expect(planFailover(ctx, { lost: ['bank/app'] })).rejects.toThrow('the config has no standby for bank/app');
+});
