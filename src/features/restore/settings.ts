@@ -1,4 +1,3 @@
-import { Option } from 'commander';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -16,13 +15,6 @@ export interface ClientFlags {
   readonly binary?: string;
   readonly genesis?: string;
 }
-
-export const CLIENT_OPTION = new Option('--client <client>', 'of a chain: what is to hold it').choices(CLIENTS);
-export const BINARY_OPTION = [
-  '--binary <program>',
-  'of a chain: the client’s program; default: as the config says',
-] as const;
-export const GENESIS_OPTION = ['--genesis <file>', 'of a chain: the genesis that its nodes run with'] as const;
 
 export interface ClientSettings {
   readonly client: Client;

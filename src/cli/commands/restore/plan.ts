@@ -4,12 +4,12 @@ import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
 import { RestorePlanJson, toRestorePlanJson } from '../../../features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
 import { planRestore } from '../../../features/restore/plan.ts';
-import { CLIENT_OPTION } from '../../../features/restore/settings.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatRestorePlan } from '../../render/restore/plan.ts';
+import { CLIENT_OPTION } from './client-options.ts';
 
 type PlanFlags = RestorePlanRequest & VaultAccess;
 

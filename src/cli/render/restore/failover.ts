@@ -58,7 +58,9 @@ const formatDuties = ({ waits = [], after = [] }: FailoverPlan, check: string | 
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
     waits.map(describeWait),
   ),
-  ...(waits.length === 0 || check === undefined ? [] : ['This ends when both waits are over:', `  ${check} --wait`]),
+  ...(waits.length === 0 || check === undefined
+    ? []
+    : ['This command exits when both waits are over:', `  ${check} --wait`]),
   ...list(AFTER_FAILOVER, after),
 ];
 
@@ -66,7 +68,7 @@ const formatSteps = (plan: FailoverPlan, compared: number, check: string | undef
   '',
   `No component would be ahead of what it reads from (${compared} compared).`,
   ...list(
-    'First, see that these are off, and stay off:',
+    'First, make sure that these are off, and stay off:',
     plan.moves.map(({ id, from }) => `${id}: ${from}`),
   ),
   ...commands('Then promote, in this order:', plan.promote),

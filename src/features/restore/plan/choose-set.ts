@@ -123,8 +123,8 @@ export async function newestUsable(
 
 export const createMissingKeyError = (): UsageError =>
   new UsageError(
-    'no set can be proven without a public key',
-    'Give it with --public-key FILE, or accept a set without proof: --set N --accept unproven.',
+    'no set can be verified without a public key',
+    'Give it with --public-key FILE, or accept an unverified set: --set N --accept unproven.',
   );
 
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */

@@ -10,8 +10,8 @@ import type { ToolOptions } from '../../../../io/postgres/tools.ts';
 
 /** An old primary may still accept writes, so promoting its standby would fork the history. */
 export const OldServerActive = defineError('OldServerActive', 'refused', (found: readonly string[]) => [
-  `the old servers are not proven to be gone: ${found.join('; ')}`,
-  'Stop what is connected, or the servers themselves. If one cannot be reached, see that it is off and stays off, and repeat ' +
+  `the old servers may still be active: ${found.join('; ')}`,
+  'Stop what is connected, or the servers themselves. If one cannot be reached, make sure that it is off and stays off, and repeat ' +
     'the command with --fenced --because REASON.',
 ]);
 

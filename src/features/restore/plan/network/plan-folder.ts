@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { groupPointsByServer } from '../../../../core/restore/points.ts';
+import type { groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildAllServerSteps, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';

@@ -42,7 +42,7 @@ export async function describeMissingKeys(
     const isSealed = newest !== undefined && later.every((key) => sealed.includes(key));
     const remedy = isSealed
       ? `${formatSetId(node.name, newest.value.seq)} has ${later.length === 1 ? 'it' : 'them'}`
-      : `If its databases are sound, run \`ledgerhold backup --node ${node.name}\` first, and plan again`;
+      : `If its databases are intact, run \`ledgerhold backup --node ${node.name}\` first, and plan again`;
     return [
       `${formatSetId(node.name, seq)} lacks keys that ${component} has got since: ${later.join(', ')}. If older ones were revoked, the network does not trust the restored node. ${remedy}.`,
     ];

@@ -65,7 +65,7 @@ export function formatNetworkRunbook(plan: NetworkPlan): string[] {
       ...formatBullets([...describeFollowUps(plan), ...after]),
       ...(waits.length === 0
         ? []
-        : ['', 'This ends when commands can be submitted again:', ...formatCodeBlock(`${check} --wait`)]),
+        : ['', 'This command exits when commands can be submitted again:', ...formatCodeBlock(`${check} --wait`)]),
     ]),
     ...formatSection('If something goes wrong', servers === undefined ? [] : formatBullets(SERVER_TROUBLESHOOTING)),
     ...formatSection('What is lost', formatBullets(loses)),

@@ -99,7 +99,7 @@ const formatStatements = ({ plan: { foreseen = [] } }: PlannedNode, when: 'befor
 const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
   formatSection('Check', [
     ...formatCodeBlock(planned.preview),
-    `Expect: \`${planned.plan.set} is sound\`, and no line with \`in use by\`.`,
+    `Expect: \`${planned.plan.set} is valid\`, and no line with \`in use by\`.`,
   ]),
   formatSection(
     'Let somebody approve it',
@@ -111,7 +111,7 @@ const formatApplySections = ({ planned }: NodeRunbookInput): string[][] => [
     '',
     '| code | do |',
     '|---|---|',
-    '| 1 | Do not start the node. Do what the message says: the set is damaged, or the database lacks something |',
+    '| 1 | Do not start the node. Do what the message says: the set is damaged, or the database is missing something |',
     '| 3 | Do not start the node before you have checked what the message names |',
     '| 4 | Something did not answer. Run the same command again: it continues |',
     '| 5 | It was refused, and says why: often a program is still connected. Stop it, and run the same command again |',

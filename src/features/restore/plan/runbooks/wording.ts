@@ -52,7 +52,7 @@ export const describeOtherNodes = ({ cautions }: NetworkPlan): string[] =>
 
 /** Troubleshooting for a server that is restored from archived WAL. */
 export const SERVER_TROUBLESHOOTING = [
-  'PostgreSQL ends with “recovery ended before configured recovery target was reached”: its archive lacks a later commit. Plan again with an earlier --at.',
+  'PostgreSQL exits with “recovery ended before configured recovery target was reached”: its archive lacks a later commit. Plan again with an earlier --at.',
   'To go back, stop the nodes and PostgreSQL, and start it with the old data folder.',
 ];
 

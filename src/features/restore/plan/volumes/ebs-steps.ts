@@ -62,7 +62,7 @@ export function buildEbsSteps({
         ]),
     {
       run: formatEc2Command(`wait snapshot-completed --snapshot-ids ${snapshot}`),
-      why: 'see that the snapshot is there. If this fails, go no further: choose another set',
+      why: 'check that the snapshot exists. If this fails, go no further: choose another set',
     },
     {
       run: `${formatEc2Command(create)} > ${quoteShellArg(file)}`,
