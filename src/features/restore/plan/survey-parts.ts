@@ -114,7 +114,7 @@ async function readCurrentState(
   const source = prepared.databases.get(part.component);
   const environment = ctx.childEnv;
   const stay = { choice: { kind: 'stay' }, at: ctx.clock.now().getTime() } as const;
-  const unread = (why: string): CurrentState => ({
+  const toUnread = (why: string): CurrentState => ({
     states: [{ ...stay, against: `its position cannot be read: ${why}` }],
     unread: why,
   });
@@ -128,12 +128,12 @@ async function readCurrentState(
     });
     if (isLost) return { states: [], restored };
     const reading = await withSnapshot(source, environment, (query) => readCurrentPosition(part, prepared, query));
-    if (reading.status === 'unknown') return unread(reading.reason);
+    if (reading.status === 'unknown') return toUnread(reading.reason);
     const promotion = await queryPromotion(source, { environment });
     return { states: [{ ...stay, reading }], restored, ...(promotion && { promotion }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     // The server of a lost database may be gone too.
-    return isLost ? { states: [] } : unread(error.message);
+    return isLost ? { states: [] } : toUnread(error.message);
   }
 }

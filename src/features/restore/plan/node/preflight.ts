@@ -103,11 +103,11 @@ function listManualRoleItems({ components }: RestorePlan, { receipts }: Verified
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
-    const why = (make: string) => `unless the server has it${formatPasswordHint(make)}`;
+    const explain = (make: string) => `unless the server has it${formatPasswordHint(make)}`;
     return listPreflightItems({ roles }, undefined, '').map((each) => ({
       ...each,
       component,
-      why: why(each.make),
+      why: explain(each.make),
       make: makeRepeatable(each.make),
     }));
   });

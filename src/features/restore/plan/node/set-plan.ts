@@ -101,14 +101,14 @@ export async function buildSetPlan(
       names: new Map(),
     };
   }
-  const options = () => resolveTargetOptions(configured, found.node);
+  const loadOptions = () => resolveTargetOptions(configured, found.node);
   const plan = addVolumeSteps(
-    await planOrContinue(input, request, options),
+    await planOrContinue(input, request, loadOptions),
     set.manifest.value,
     found.node.node,
     formatClaimCommand,
   );
-  return { plan, names: await readNamesIfReachable(async () => namesNow(plan, set, await options())) };
+  return { plan, names: await readNamesIfReachable(async () => namesNow(plan, set, await loadOptions())) };
 }
 
 const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only' | 'fitting'> => ({
@@ -120,7 +120,7 @@ const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only
 async function planOrContinue(
   input: PlanInput,
   request: SetPlanOptions,
-  options: () => Promise<PlacesOptions>,
+  loadOptions: () => Promise<PlacesOptions>,
 ): Promise<RestorePlan> {
   try {
     return planRestore({ ...input, ...pickSelection(request) });
@@ -130,7 +130,7 @@ async function planOrContinue(
     const complete = planRestore(input);
     const components = complete.components.filter(({ target }) => target.kind === 'database');
     const { answer: rest } = await askedOr(
-      async () => goingOn({ ...complete, components }, only, await options()),
+      async () => goingOn({ ...complete, components }, only, await loadOptions()),
       undefined,
     );
     if (rest === undefined) throw error;
