@@ -1,0 +1,242 @@
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { buildLinks, describeStateConflict, type Part, type StateConflict } from '../../../../core/restore/fit.ts';
+import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { computeWaitProgress, type WaitProgress } from '../../../../core/restore/waits.ts';
+import { findOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import { type Reading, toKnownReading } from '../../../../core/sets/positions.ts';
+import type { PostgresSource } from '../../../../io/postgres/connection.ts';
+import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import type { Context } from '../../../shared/context.ts';
+import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
+import { restoresOn } from '../../apply/marks.ts';
+import { type ConfiguredPart, configuredParts, listInvariants, readCurrentPosition, withSnapshot } from '../parts.ts';
+import { reachInRds } from '../rds.ts';
+import { secondsOf } from '../tolerance.ts';
+
+/** The state of a network during its restore. */
+export interface NetworkComparison {
+  /** Pairs that would fork. One sentence each. */
+  readonly forks: readonly string[];
+  /** Components that could not be read, or are not restored yet. One sentence each. */
+  readonly open: readonly string[];
+  readonly compared: number;
+  /** Members that are not compared. */
+  readonly outside: readonly OutsideMembers[];
+  /** The readers that were compared with a source that went back, by their ids. */
+  readonly readers: readonly string[];
+  readonly waits: readonly (NetworkPlan['waits'][number] & { readonly progress: readonly WaitProgress[] })[];
+}
+
+export const isWaitPending = ({ progress }: NetworkComparison['waits'][number]): boolean =>
+  progress.length === 0 || progress.some(({ isOver }) => !isOver);
+
+/** The fields of a network plan that the comparison needs. */
+interface ComparedPlan extends Pick<NetworkPlan, 'parts' | 'waits' | 'outside'> {
+  /** Default: the protocol's tolerance. */
+  readonly toleranceSeconds?: number | undefined;
+}
+
+/** Reads all databases of a network plan again, and compares their positions. */
+export async function checkNetwork(
+  ctx: Context,
+  plan: ComparedPlan,
+  restores: readonly RestorePlan[],
+): Promise<NetworkComparison> {
+  const planned = plan.parts.map((part) => ({ ...part, id: `${part.node}/${part.component}` }));
+  const moved = new Set(
+    planned.flatMap(({ id, choice }) => (choice.kind === 'set' || choice.kind === 'time' ? [id] : [])),
+  );
+  const configured = configuredParts(ctx);
+  const invariants = listInvariants(configured);
+  const nodes = new Map<string, PreparedNode>();
+  const inspected: InspectedPart[] = [];
+  // Read readers before their sources, because a running network advances between the reads.
+  for (const id of listAffectedParts(configured, invariants, moved)) {
+    const part = configured.find((each) => each.id === id);
+    if (part === undefined || isRepaired(plan, part)) continue;
+    const restore = restores.find(({ node, components }) => {
+      return node === part.node && components.some(({ component }) => component === part.component);
+    });
+    // A stopped node cannot report its database names, so take them from the plan.
+    const names = restore === undefined ? undefined : getDatabaseNames(restore);
+    const prepared = nodes.get(part.node) ?? (await prepareNode(ctx, part.config, names));
+    nodes.set(part.node, prepared);
+    inspected.push(await inspectPart(ctx, part, { plan, restore, prepared }));
+  }
+  const parts = inspected.flatMap(({ part }) => part ?? []);
+  const links = buildLinks(parts, invariants);
+  const outside = findOutsideMembers(
+    parts.map(({ id, role, states }) => ({
+      id,
+      role,
+      readings: [states[0]?.reading],
+      backTo: moved.has(id) ? states[0] : undefined,
+    })),
+    invariants,
+  ).map((now) =>
+    withPlannedTime(
+      now,
+      plan.outside?.find(({ source }) => source === now.source),
+    ),
+  );
+  const forks = links.flatMap(({ lower, upper, findConflict }) => {
+    const source = inspected.find(({ part }) => part === parts[upper]);
+    const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
+    const found = findConflict(0, 0) ?? findUndoneEvent(parts[lower], source, upTo);
+    return found === undefined
+      ? []
+      : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
+  });
+  const known = new Set(configured.map(({ id }) => id));
+  const unknown = listAffectedParts(
+    planned.filter(({ choice }) => choice.kind !== 'repair'),
+    invariants,
+    moved,
+  ).filter((id) => !known.has(id));
+  const open = [
+    ...unknown.map((id) => `${id} is in the plan, but not in the config`),
+    ...inspected.flatMap((each) => each.open),
+  ];
+  const readers = links.flatMap(({ lower, upper }) =>
+    moved.has(parts[upper]?.id ?? '') ? (parts[lower]?.id ?? []) : [],
+  );
+  return { forks, open, compared: links.length, outside, readers, waits: inspected.flatMap((each) => each.waits) };
+}
+
+/** Keeps the planned `upTo` if it is earlier: a restarted source has newer events than it was restored with. */
+export const withPlannedTime = (now: OutsideMembers, planned: OutsideMembers | undefined): OutsideMembers =>
+  planned !== undefined && Date.parse(planned.upTo) < Date.parse(now.upTo) ? { ...now, upTo: planned.upTo } : now;
+
+/**
+ * Detects a reader whose newest event was undone by its source's restore. A source that was started too early has
+ * already passed that reader, so comparing positions would miss it.
+ */
+function findUndoneEvent(
+  reader: Part | undefined,
+  source: InspectedPart | undefined,
+  upTo: string | undefined,
+): StateConflict | undefined {
+  const { part, since } = source ?? {};
+  if (since === undefined || upTo === undefined) return undefined;
+  const listTimes = (from: Part | undefined) =>
+    (toKnownReading(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
+  const passed = listTimes(part).filter(({ value }) => Number(value) / 1000 > since);
+  const hasUndone = listTimes(reader).some(({ scope, value }) => {
+    const at = Math.floor(Number(value) / 1000);
+    return passed.some((each) => each.scope === scope) && at > Date.parse(upTo) && at < since;
+  });
+  return hasUndone ? { kind: 'undone' } : undefined;
+}
+
+/** The result of inspecting one database. */
+interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
+  readonly part?: Part;
+  /** See `RestoredDatabase`. Undefined if the database is not restored. */
+  readonly since?: number | undefined;
+}
+
+interface PartContext {
+  readonly plan: ComparedPlan;
+  /** Undefined if the part stays as it is. */
+  readonly restore: RestorePlan | undefined;
+  readonly prepared: PreparedNode;
+}
+
+async function inspectPart(
+  ctx: Context,
+  configured: ConfiguredPart,
+  { plan, restore, prepared }: PartContext,
+): Promise<InspectedPart> {
+  const { id, component } = configured;
+  const environment = ctx.childEnv;
+  const direct = prepared.databases.get(component);
+  try {
+    const reached = direct === undefined ? await reachInRds(ctx, configured, restore) : { source: direct };
+    if (typeof reached === 'string') return { open: [reached], waits: [] };
+    const { source } = reached;
+    const to = restore === undefined ? findServerRestoreTime(plan, configured) : undefined;
+    const server = to === undefined ? undefined : await readRecoveryStatus(source, to, environment);
+    const since =
+      server?.since ??
+      (restore &&
+        ('createdAt' in reached
+          ? reached.createdAt?.getTime()
+          : await readRestoreTime(restore, configured, source, environment)));
+    const reading = await withSnapshot(source, environment, (query) =>
+      readCurrentPosition(configured, prepared, query),
+    );
+    return {
+      part: toCurrentPart(configured, reading, ctx.clock.now()),
+      since,
+      open: [
+        ...(restore !== undefined && since === undefined ? [`${id} is not restored from ${restore.set} yet`] : []),
+        ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
+        ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
+      ],
+      waits: since === undefined ? [] : await readWaits(plan, configured, { source, environment, since }),
+    };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { open: [`${id}: ${error.message}`], waits: [] };
+  }
+}
+
+/** The target time of a component whose whole server is restored from archived WAL, else undefined. */
+function findServerRestoreTime({ parts }: ComparedPlan, { node, component }: ConfiguredPart): string | undefined {
+  const choice = parts.find((part) => part.node === node && part.component === component)?.choice;
+  return choice?.kind === 'time' && choice.set === undefined ? choice.at : undefined;
+}
+
+const isRepaired = ({ parts }: ComparedPlan, part: ConfiguredPart): boolean =>
+  parts.some(({ node, component, choice }) => {
+    return node === part.node && component === part.component && choice.kind === 'repair';
+  });
+
+const toCurrentPart = ({ id, node, role, reads }: ConfiguredPart, reading: Reading, now: Date): Part => ({
+  id,
+  node,
+  role,
+  reads,
+  states: [{ choice: { kind: 'stay' }, at: now.getTime(), reading }],
+});
+
+interface RestoredDatabase {
+  readonly source: PostgresSource;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** When the restored database was swapped in, or created in RDS. Milliseconds since 1970. */
+  readonly since: number;
+}
+
+async function readRestoreTime(
+  { set, createdAt, components }: RestorePlan,
+  { component }: ConfiguredPart,
+  source: PostgresSource,
+  environment: RestoredDatabase['environment'],
+): Promise<number | undefined> {
+  const artifact = components.find((each) => each.component === component)?.artifact.sha256;
+  const done = (await restoresOn(source, { environment })).filter((each) => {
+    return each.set === set && each.artifact === artifact && Date.parse(each.at) >= Date.parse(createdAt);
+  });
+  return done.length === 0 ? undefined : Math.max(...done.map(({ at }) => Date.parse(at)));
+}
+
+/** Reads the progress of a component's waits. The old component had stopped before `since`. */
+export async function readWaits(
+  plan: Pick<ComparedPlan, 'waits' | 'toleranceSeconds'>,
+  part: ConfiguredPart,
+  { source, environment, since }: RestoredDatabase,
+): Promise<NetworkComparison['waits'][number][]> {
+  const known = getProtocol(part.config.protocol).restore.waits ?? [];
+  const found: NetworkComparison['waits'][number][] = [];
+  for (const wait of plan.waits.filter(({ node, component }) => node === part.node && component === part.component)) {
+    const rule = known.find(({ id }) => id === wait.id);
+    if (rule === undefined) continue;
+    const { queries, reached } = rule;
+    const needed = { stoppedBy: since, seconds: secondsOf(rule, plan.toleranceSeconds) };
+    const facts = await withSnapshot(source, environment, (query) => query(queries));
+    found.push({ ...wait, progress: computeWaitProgress(reached(facts), needed) });
+  }
+  return found;
+}

@@ -1,0 +1,50 @@
+import { isNativeError } from 'node:util/types';
+import { defineError } from '../../../../core/errors.ts';
+import type { Gone } from '../../../../core/replication/failover.ts';
+import type { Statement } from '../../../../core/restore/takeover.ts';
+import { CaptureFailed } from '../../../../core/sets/receipts.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import { type IdlePrimary, readIdlePrimary } from '../../../../io/postgres/replication/standby.ts';
+import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../../io/postgres/tools.ts';
+
+/** An old primary may still accept writes, so promoting its standby would fork the history. */
+export const OldServerActive = defineError('OldServerActive', 'refused', (found: readonly string[]) => [
+  `the old servers may still be active: ${found.join('; ')}`,
+  'Stop what is connected, or the servers themselves. If one cannot be reached, make sure that it is off and stays off, and repeat ' +
+    'the command with --fenced --because REASON.',
+]);
+
+/** The state of an old primary. `why` is the reason that it may still write. */
+export type OldServer = { readonly gone: Gone; readonly idle?: IdlePrimary } | { readonly why: string };
+
+/**
+ * Checks whether clients can still write to a database. The operator's statement only counts if the server is
+ * unreachable.
+ */
+export async function inspectOldServer(
+  source: PostgresSource,
+  statement: Statement | undefined,
+  options: ToolOptions,
+): Promise<OldServer> {
+  const where = describeSource(source);
+  try {
+    const connection = parseConnection(source);
+    const clients = await listConnectedClients(source, options);
+    if (clients.length > 0) return { why: `${where} is in use by ${clients.join(', ')}` };
+    return { gone: { kind: 'idle' }, idle: await readIdlePrimary(connection, options) };
+  } catch (error) {
+    if (!(error instanceof CaptureFailed)) throw error;
+    const code = isNativeError(error.cause) && 'code' in error.cause ? String(error.cause.code) : '';
+    if (code === 'ECONNREFUSED') return { gone: { kind: 'stopped' } };
+    // The server has answered, so it runs.
+    if (/^[0-9A-Z]{5}$/.test(code)) return { why: error.message };
+    if (statement !== undefined) return { gone: { kind: 'said', by: statement } };
+    return { why: `${where} does not answer, and may still run behind a cut network` };
+  }
+}
+
+const listConnectedClients = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
+  withDatabaseServer(source, options, async (server) =>
+    (await server.listClients(parseConnection(source).database)).map(({ text }) => text),
+  );

@@ -1,0 +1,35 @@
+import { findComponentRestorePoint, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { describeOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import { type PlannedPart, readOutsideMembers } from '../network/members.ts';
+import { configuredParts } from '../parts.ts';
+
+/** Reads the members that a single-node plan does not cover. Their own operators must check them. */
+export function readMembersOutsidePlan(
+  vault: Vault,
+  ctx: LoadedConfig | undefined,
+  plan: RestorePlan,
+  { proof }: VerifiedSet,
+): Promise<OutsideMembers[]> {
+  const restored = plan.components.map(({ component, role }): PlannedPart => {
+    const point = findComponentRestorePoint(plan, component);
+    const end = proof.receipts.get(component)?.end?.value;
+    const backTo = {
+      at: Date.parse(point ?? end?.startedAt ?? plan.sealedAt),
+      reading: point === undefined ? end?.reading : undefined,
+    };
+    return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
+  });
+  const staying = (ctx === undefined ? [] : configuredParts(ctx)).filter(
+    ({ id }) => !restored.some((part) => part.id === id),
+  );
+  return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);
+}
+
+/** Puts what the other members must do before the steps that start the node, so that `apply` repeats it. */
+export function addMemberSteps(plan: RestorePlan, outside: readonly OutsideMembers[]): RestorePlan {
+  const steps = outside.flatMap(describeOutsideMembers).map((why) => ({ run: '# first', why }));
+  return { ...plan, deployment: { ...plan.deployment, start: [...steps, ...plan.deployment.start] } };
+}

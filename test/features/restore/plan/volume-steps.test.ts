@@ -1,0 +1,63 @@
+import { expect, test } from '@jest/globals';
+import type { SetNode } from '../../../../src/config/nodes.ts';
+import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import type { Manifest } from '../../../../src/core/sets/manifest.ts';
+import { CLAIM_FACT, VOLUME_FACT } from '../../../../src/core/sets/volumes.ts';
+import { EBS_FACT, type EbsVolume } from '../../../../src/core/sets/volumes-ebs.ts';
+import { addVolumeSteps } from '../../../../src/features/restore/plan/volumes/steps.ts';
+
+const region = 'eu-central-1';
+const captured: EbsVolume = {
+  id: 'vol-0000000a',
+  region,
+  zone: 'eu-central-1a',
+  type: 'gp2',
+  gibibytes: 500,
+  instance: 'i-00000001',
+  device: '/dev/sdf',
+};
+const facts = {
+  [`participant.${VOLUME_FACT}`]: `${region}/snap-00000001`,
+  [`participant.${EBS_FACT}`]: JSON.stringify(captured),
+  [`sequencer.${VOLUME_FACT}`]: 'canton/ledgerhold-node-1-x7k2p',
+  [`sequencer.${CLAIM_FACT}`]: 'canton/data',
+};
+
+/** The commands for these components. `volume`: what the config says of the participant's now. */
+function commands(components: readonly string[], volume?: object): string[] {
+  const parts = components.map((component) => ({ component }));
+  const plan = { id: 'plan', set: 'node-1/1', components: parts, deployment: { stop: [] } };
+  const node = { name: 'node-1', protocol: 'canton', components: { participant: { postgres: { volume } } } };
+  const { deployment } = addVolumeSteps(
+    plan as unknown as RestorePlan,
+    { seq: 1, facts } as unknown as Manifest,
+    volume && (node as unknown as SetNode),
+    (component) => `get ${component}`,
+  );
+  return deployment.stop.map(({ run }) => run);
+}
+
+const detached = (volume?: object) =>
+  commands(['participant'], volume).flatMap((run) => /detach-volume --volume-id (\S+)/.exec(run)?.[1] ?? [])[0];
+
+test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
+  'no volume is replaced before the snapshots of all were seen: %j',
+  (components) => {
+    const runs = commands(components).filter((run) => !run.startsWith('#'));
+    const isLook = (run: string) => /^get |get volumesnapshot |wait snapshot-completed/.test(run);
+    expect(runs.filter(isLook)).toHaveLength(3);
+    expect(runs.findLastIndex(isLook)).toBe(2);
+  },
+);
+
+test('the volume in use is detached, also if a restore has replaced the captured one', () => {
+  expect(detached({ ebs: 'vol-0000000b', region })).toBe('vol-0000000b');
+});
+
+test.each([
+  ['no config is there', undefined],
+  ['the node has moved to another Region', { ebs: 'vol-0000000b', region: 'eu-west-1' }],
+  ['the node has moved to Kubernetes', { claim: 'data', namespace: 'canton' }],
+])('the captured volume is detached if %s', (_, volume) => {
+  expect(detached(volume)).toBe(captured.id);
+});
