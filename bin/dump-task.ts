@@ -1,19 +1,20 @@
-import { Interrupted, SIGNAL_CODES, type TerminationSignal } from '../src/cli/exit-codes.ts';
-import { runDumpTask } from '../src/features/backup/dump-task.ts';
+import { getExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { runDumpTask } from '../src/features/backup/aws/dump-task.ts';
+import { Interrupted, type TerminationSignal } from '../src/features/shared/interrupted.ts';
 import { createOutput } from '../src/io/output.ts';
 
-// ECS asks with SIGTERM, and kills 30 s later.
+// ECS stops a task with SIGTERM, and kills it 30 s later.
 const abort = new AbortController();
 for (const signal of Object.keys(SIGNAL_CODES) as TerminationSignal[]) {
   process.on(signal, () => abort.abort(new Interrupted(signal)));
 }
 
 const stdout = createOutput(process.stdout);
-const code = await runDumpTask({
+const result = await runDumpTask({
   env: process.env,
   clock: { now: () => new Date() },
   signal: abort.signal,
   log: (line) => stdout.write(`${JSON.stringify(line)}\n`),
 });
 await stdout.flush();
-process.exit(code);
+process.exit(result.status === 'captured' ? 0 : getExitCode(result.error));

@@ -1,5 +1,8 @@
 import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
+import { Interrupted } from '../features/shared/interrupted.ts';
 import type { DeliveryEnd } from '../vault/members/deliver.ts';
+
+export { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
 export const EXIT_CODES = [
@@ -36,19 +39,6 @@ export const DELIVERY_EXITS: Readonly<Record<DeliveryEnd['outcome'], ExitCode>> 
 
 /** The signals that end the process cleanly, with their exit codes. */
 export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
-export type TerminationSignal = keyof typeof SIGNAL_CODES;
-
-/** The reason of every verb's AbortSignal after an interruption. */
-export class Interrupted extends Error {
-  override readonly name = 'Interrupted';
-  readonly signal: TerminationSignal;
-  /** Replaced if something continues to run. */
-  remedy = 'Everything that ran has ended, and nothing half done is visible. Run it again when you like.';
-  constructor(signal: TerminationSignal) {
-    super(`interrupted by ${signal}`);
-    this.signal = signal;
-  }
-}
 
 /** The exit code of an error. Any error that is not a `LedgerholdError` is a bug. */
 export function getExitCode(error: unknown): ExitCode {

@@ -23,11 +23,14 @@ import { positionsOf } from './capture/positions.ts';
 import { storeVolume } from './capture/volumes.ts';
 import { haltOf, haltPorts } from './halts.ts';
 import { databaseVolumes } from './own-snapshots.ts';
-import { type Quieten, quietenOnce, serverCapture } from './quiesce.ts';
+import { createQuiesce, createServerCapture, type Quiesce } from './quiesce.ts';
 import { snapshotSources } from './snapshot-sources.ts';
-import { checkVolume, lookAtVolume, takeVolume } from './volumes/take.ts';
+import { checkVolume, inspectVolume, snapshotVolume } from './volumes/take.ts';
 
-/** The captures of a node's components on this machine. `onBegun` gets every snapshot of a volume that they take. */
+/**
+ * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
+ * snapshot that these captures start.
+ */
 export function capturesOf(
   loaded: LoadedConfig,
   prepared: PreparedNode,
@@ -36,28 +39,28 @@ export function capturesOf(
 ): (component: string) => LocalCapture {
   const { node, databases } = prepared;
   const env = omitSecretVariables(ports.env, loaded.config);
-  const quieten = ports.dumper === undefined ? quietenOnce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
+  const quiesce = ports.dumper === undefined ? createQuiesce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
-      const capture = databaseCapture(component, database, prepared, { ...ports, env }, quieten);
+      const capture = createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce);
       return node.chain === undefined ? capture : afterChain(node.chain.name, ports.vault, capture);
     }
     const inRds = snapshotSources(node).find((each) => each.component === component);
-    if (inRds !== undefined && quieten !== undefined)
-      return serverCapture(inRds, quieten, loaded, prepared, { ...ports, env });
+    if (inRds !== undefined && quiesce !== undefined)
+      return createServerCapture(inRds, quiesce, loaded, prepared, { ...ports, env });
     const fetched = listFetchedComponents(node).find((each) => each.component === component);
-    if (fetched !== undefined) return fetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
+    if (fetched !== undefined) return createFetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
     throw new Error(`no capture for ${component}: the config was not prepared with it`);
   };
 }
 
-function databaseCapture(
+function createDatabaseCapture(
   component: string,
   source: PostgresSource,
   { node, protocol }: PreparedNode,
   ports: CapturePorts,
-  quieten: Quieten | undefined,
+  quiesce: Quiesce | undefined,
 ): LocalCapture {
   const registered = getSetLedger(node.protocol).getIdentity?.(node);
   const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
@@ -74,7 +77,7 @@ function databaseCapture(
     },
     ...(ports.dumper === undefined && { check }),
     take: async (order, watch) => {
-      const quiet = await quieten?.(order, watch);
+      const quiet = await quiesce?.(order, watch);
       const begun = quiet?.servers.volumes.get(component);
       const read = quiet?.read.get(component);
       if (begun !== undefined && read !== undefined) return storeVolume(begun, read, order, ports, watch);
@@ -84,8 +87,8 @@ function databaseCapture(
   };
 }
 
-/** A capture by the ledger's own code. */
-function fetchedCapture(
+/** Creates the capture of a component that the ledger's own code fetches, such as identities or a state folder. */
+function createFetchedCapture(
   loaded: LoadedConfig,
   prepared: PreparedNode,
   fetched: Fetched,
@@ -96,30 +99,30 @@ function fetchedCapture(
   const { volume } = fetched;
   return {
     source: fetched.source,
-    ...(volume && { check: async (signal) => void (await lookAtVolume(volume, { environment, signal })) }),
+    ...(volume && { check: async (signal) => void (await inspectVolume(volume, { environment, signal })) }),
     take: async (order, { signal, progress }) => {
       const halt = await haltOf(loaded, order.node);
       if (halt !== undefined) throw halt;
       const onBytes = (bytes: number) => progress({ bytes });
-      // Read before a service is stopped.
+      // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
       const earlier = fetched.halts && (await earlierPieces(ports.vault, order, recipients));
       const notes: Record<string, string> = {};
       const onStored = (size: ChunkSizes) => {
         for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);
       };
-      const cutting = { attempt: order, environment, signal, onBegun: ports.onBegun };
+      const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
       const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
       const captured = await fetched.capture({
         ...createNodePorts(loaded, () => ports.clock.now(), signal),
         environment,
-        snapshot: (volume) => takeVolume(volume, cutting, (message) => progress({ bytes: 0, message })),
-        store: (bytes, form) => storeCapture(ports, order, once(bytes), { ...form, signal }),
-        storeChunks: (pieces, named) => storePieces(ports, order, pieces, { ...named, ...form }),
+        snapshot: (volume) => snapshotVolume(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
+        store: (bytes, form) => storeCapture(ports, order, toByteStream(bytes), { ...form, signal }),
+        storeChunks: (chunks, named) => storePieces(ports, order, chunks, { ...named, ...form }),
         withServiceStopped: (work) => {
           if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
           return whileHalted(order, fetched.halts, haltPorts(loaded, ports.clock), signal, work);
         },
-        readIdentity: (role) => identityIn(role, prepared, ports.env),
+        readIdentity: (role) => readDatabaseIdentity(role, prepared, ports.env),
         recordAbsence: (why, identity) => captureAbsence(order, why, identity, ports),
       });
       return { ...captured, notes: { ...captured.notes, ...notes, ...buildEncryptionNote(ports.encryption) } };
@@ -127,8 +130,11 @@ function fetchedCapture(
   };
 }
 
-/** The node's identity, from its database of this role. Undefined if that fails: the database's own capture reports it. */
-async function identityIn(
+/**
+ * Reads the node's identity from its database with the given role. Undefined if that fails, because the capture of that
+ * database reports the failure.
+ */
+async function readDatabaseIdentity(
   wanted: string,
   { components, databases, protocol }: PreparedNode,
   env: CapturePorts['env'],
@@ -150,6 +156,6 @@ async function identityIn(
   }
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
 }

@@ -12,41 +12,43 @@ import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { GATE, HaltAbandoned, HaltedElsewhere, type HaltPorts, LeftStopped, startHalted } from './capture/halts.ts';
 
-/** In notes: whatever writes to a node's databases, and not the service of one component. */
+/**
+ * The component name in a halt note when all writers of a node's databases are stopped, not one component's service.
+ */
 export const WRITERS = 'writers';
 
-const folderOf = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
+const getHaltFolder = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
 
-/** For services that this config's captures stop. The notes lie beside the config. */
+/** Creates the ports for stopping and starting the config's services. Halt notes are stored next to the config. */
 export function haltPorts(loaded: LoadedConfig, clock: Clock): HaltPorts {
-  const place = { cwd: loaded.path('.'), env: omitSecretVariables(loaded.secrets.env, loaded.config) };
-  // Nothing interrupts the start of a service; its own limits end it.
+  const options = { cwd: loaded.path('.'), env: omitSecretVariables(loaded.secrets.env, loaded.config) };
+  // This signal never aborts: starting a service must not be interrupted, and has its own timeouts.
   const { signal } = new AbortController();
   return {
-    folder: folderOf(loaded),
+    folder: getHaltFolder(loaded),
     clock,
     service: {
       ...createNodePorts(loaded, () => clock.now(), signal),
-      run: (command, withinSeconds) => runCommand(command, withinSeconds, place),
+      run: (command, withinSeconds) => runCommand(command, withinSeconds, options),
     },
   };
 }
 
-/** What became of a node that a killed run had left stopped. */
+/** The result of restarting a node that a killed run left stopped. */
 export interface Restarted {
   readonly text: string;
   /** What to do if the node still does not run. */
   readonly remedy?: string;
 }
 
-/** Starts nodes that a killed run has left stopped. */
+/** Starts the nodes that a killed backup left stopped, and opens the gates that a killed restore left closed. */
 export async function startStopped(
   loaded: LoadedConfig,
   clock: Clock,
   note: (line: string) => void = () => {},
 ): Promise<Restarted[]> {
   const nodes = loaded.config.nodes.filter(isSetNode);
-  const ends = await startHalted(
+  const results = await startHalted(
     haltPorts(loaded, clock),
     ({ node, component }) => {
       const found = nodes.find(({ name }) => name === node);
@@ -61,7 +63,7 @@ export async function startStopped(
           : `a backup had stopped ${node} at ${at}, and had not started it again: starting it`,
       ),
   );
-  return ends.map(({ node, component, at, error }) =>
+  return results.map(({ node, component, at, error }) =>
     error === undefined
       ? {
           text:
@@ -73,7 +75,10 @@ export async function startStopped(
   );
 }
 
-/** The same, at the start of whatever runs backups. A node that does not start must not prevent the backup of others. */
+/**
+ * Restarts the nodes that a killed run left stopped, and reports each result as a warning: a node that does not start
+ * must not prevent the backup of the others. Call it before running backups.
+ */
 export async function startStoppedFirst(
   loaded: LoadedConfig,
   clock: Clock,
@@ -86,13 +91,13 @@ export async function startStoppedFirst(
 
 const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
 
-/** Why the node cannot be asked now: a backup has stopped it. Undefined if none has. */
+/** Returns the error that explains that a backup has stopped the node. Undefined if none has. */
 export async function haltOf(loaded: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
-  const folder = folderOf(loaded);
-  const names = await readdir(folder).catch(ifThere<string[]>([]));
+  const folder = getHaltFolder(loaded);
+  const names = await readdir(folder).catch(ignoreMissingFile<string[]>([]));
   for (const name of names.filter((each) => each.endsWith('.json'))) {
     const file = join(folder, name);
-    const text = await readFile(file, 'utf8').catch(ifThere(''));
+    const text = await readFile(file, 'utf8').catch(ignoreMissingFile(''));
     if (text === '') continue;
     const note = Note.parse(JSON.parse(text));
     if (note.node !== node || note.component === GATE) continue;
@@ -102,10 +107,10 @@ export async function haltOf(loaded: LoadedConfig, node: string): Promise<Ledger
   return undefined;
 }
 
-/** The run may just have ended. */
-const ifThere =
-  <T>(otherwise: T) =>
+/** Returns a fallback for a missing file: the run that wrote a halt note may just have removed it. */
+const ignoreMissingFile =
+  <T>(fallback: T) =>
   (error: NodeJS.ErrnoException): T => {
-    if (error.code === 'ENOENT') return otherwise;
+    if (error.code === 'ENOENT') return fallback;
     throw error;
   };

@@ -1,11 +1,10 @@
 import { hostname } from 'node:os';
-import type { CliContext } from '../../cli/command.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { readUserName } from '../../io/system/user.ts';
 import { holdSet } from '../../vault/sets/holds.ts';
+import type { BaseContext } from '../shared/context.ts';
 
-/** Longer than any restore. After a kill the hold ends by itself. */
-const HOURS = 24;
+/** Longer than any restore. If the process is killed, the hold expires after this time. */
+const HOLD_HOURS = 24;
 
 export interface UsedSet {
   readonly node: string;
@@ -13,28 +12,28 @@ export interface UsedSet {
 }
 
 /**
- * Protects a set from retention during `work`. If this user may not write to the vault, only warns: a restore must not fail
- * because of that.
+ * Protects a set from retention during `work`. Only warns if the vault is not writable, because that must not fail a
+ * restore.
  */
 export async function holding<T>(
-  { clock, warn }: CliContext,
+  { actor, clock, report }: BaseContext,
   vault: Vault,
   { node, seq }: UsedSet,
-  what: 'restore' | 'drill',
+  purpose: 'restore' | 'drill',
   work: () => Promise<T>,
 ): Promise<T> {
-  const by = `${what} by ${readUserName()} on ${hostname()}, process ${process.pid}`;
+  const by = `${purpose} by ${actor} on ${hostname()}, process ${process.pid}`;
   const hold = async (hours: number): Promise<boolean> => {
     try {
       await holdSet({ node, seq, by, until: new Date(clock.now().getTime() + hours * 3_600_000) }, { vault, clock });
       return true;
     } catch (error) {
       if (!(error instanceof VaultUnavailable)) throw error;
-      warn(`${node}/${seq} is not protected from retention: ${error.message}`);
+      report({ type: 'warning', message: `${node}/${seq} is not protected from retention: ${error.message}` });
       return false;
     }
   };
-  const held = await hold(HOURS);
+  const held = await hold(HOLD_HOURS);
   try {
     return await work();
   } finally {

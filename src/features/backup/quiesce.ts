@@ -8,73 +8,79 @@ import { SourceUnusable } from '../../core/snapshots/rds.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
-import { reachInRds } from '../restore/plan/rds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
+import { findRdsDatabase } from '../shared/rds-database.ts';
 import type { LocalCapture, Watch } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
 import { whileHalted } from './capture/halts.ts';
 import { positionsOf } from './capture/positions.ts';
-import { captureQuiet, type QuietDatabase, type QuietMoment } from './capture/quiesce.ts';
+import { captureQuiesced, type QuietDatabase, type QuietMoment } from './capture/quiesce.ts';
 import { haltPorts, WRITERS } from './halts.ts';
 import { databaseVolumes } from './own-snapshots.ts';
 import { type SnapshotSource, snapshotSources } from './snapshot-sources.ts';
-import { cutVolumes } from './volumes/take.ts';
+import { snapshotVolumes } from './volumes/take.ts';
 
-/** By component: snapshots of servers in RDS, and of volumes that the config names. */
-interface WithServers {
+/** Snapshots by component: of RDS servers, and of the volumes that the config names. */
+interface ServerSnapshots {
   readonly rds: ReadonlyMap<string, Captured>;
   readonly volumes: ReadonlyMap<string, PendingSnapshot>;
 }
 
-/** Resolves to what all databases of the node had at one moment. */
-export type Quieten = (order: CaptureOrder, watch: Watch) => Promise<QuietMoment<WithServers>>;
+/** Stops the node's writers, and resolves to the state of all its databases at that moment. */
+export type Quiesce = (order: CaptureOrder, watch: Watch) => Promise<QuietMoment<ServerSnapshots>>;
 
-/** Each look costs a call for each instance, and some questions to each database. */
-const LOOK_MS = 5_000;
+/** The pause between polls of RDS. Each poll costs a call for each instance and some queries to each database. */
+const POLL_MS = 5_000;
 
 /**
- * The moment of a run in which the node's writers are stopped: the first call brings it about. Undefined if the config does
- * not say how to stop them.
+ * Creates the function that stops the node's writers for a run. Only the first call stops them; later calls share its
+ * result. Undefined if the config does not say how to stop the writers.
  */
-export function quietenOnce(
+export function createQuiesce(
   loaded: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
-): Quieten | undefined {
+): Quiesce | undefined {
   const { node, plan } = prepared;
   const { env, clock, vault, onBegun } = ports;
   const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
   const sources = plan.waves.flat().flatMap((name) => snapshotSources(node).filter((each) => each.component === name));
-  const captureRds = async (order: CaptureOrder, { signal, progress }: Watch, refuseWriters: () => Promise<void>) => {
+  const captureRds = async (
+    order: CaptureOrder,
+    { signal, progress }: Watch,
+    assertStillQuiet: () => Promise<void>,
+  ) => {
     if (sources.length === 0) return new Map<string, Captured>();
     const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
-    const servers = [...Map.groupBy(sources, placeOf).values()];
-    const orders = servers.flatMap(([first]) => (first === undefined ? [] : [orderFor(first, order, prepared)]));
+    const servers = [...Map.groupBy(sources, getServerKey).values()];
+    const orders = servers.flatMap(([first]) =>
+      first === undefined ? [] : [buildServerOrder(first, order, prepared)],
+    );
     const rds = openServerCaptures(vault, clock);
     const captured = await rds.capture(orders, async (message) => {
       progress({ bytes: 0, message });
-      await sleep(LOOK_MS, undefined, { signal });
-      await refuseWriters();
+      await sleep(POLL_MS, undefined, { signal });
+      await assertStillQuiet();
     });
     return new Map(
       captured.flatMap((each, at) => (servers[at] ?? []).map(({ component }) => [component, each] as const)),
     );
   };
-  let quiet: ReturnType<Quieten> | undefined;
+  let quiet: ReturnType<Quiesce> | undefined;
   const begin = async (order: CaptureOrder, watch: Watch) => {
-    const databases = await databasesInOrder(loaded, prepared);
-    const of = { node: order.node, component: WRITERS };
-    const cutting = { attempt: order, environment: env, signal: watch.signal, onBegun };
-    return captureQuiet(databases, {
+    const databases = await listDatabasesInOrder(loaded, prepared);
+    const target = { node: order.node, component: WRITERS };
+    const snapshotContext = { attempt: order, environment: env, signal: watch.signal, onBegun };
+    return captureQuiesced(databases, {
       options: { environment: env },
       clock,
       signal: watch.signal,
-      halted: (work) => whileHalted(of, writers, haltPorts(loaded, clock), watch.signal, work),
-      captureServers: async (refuseWriters) => {
-        const volumes = await cutVolumes(databaseVolumes(node), cutting);
-        return { volumes, rds: await captureRds(order, watch, refuseWriters) };
+      withWritersStopped: (work) => whileHalted(target, writers, haltPorts(loaded, clock), watch.signal, work),
+      captureServers: async (assertStillQuiet) => {
+        const volumes = await snapshotVolumes(databaseVolumes(node), snapshotContext);
+        return { volumes, rds: await captureRds(order, watch, assertStillQuiet) };
       },
     });
   };
@@ -84,17 +90,24 @@ export function quietenOnce(
   };
 }
 
-const placeOf = ({ kind, id }: SnapshotSource): string => `${kind} ${id}`;
+const getServerKey = ({ kind, id }: SnapshotSource): string => `${kind} ${id}`;
 
-/** The snapshot of a server is named after its first component. Nothing has to end before it: all are captured at one moment. */
-function orderFor({ component, kind, id }: SnapshotSource, order: CaptureOrder, prepared: PreparedNode): ServerOrder {
+/**
+ * Builds the order for a server's snapshot, which is named after the server's first component. It has no predecessors,
+ * because all components are captured at the same moment.
+ */
+function buildServerOrder(
+  { component, kind, id }: SnapshotSource,
+  order: CaptureOrder,
+  prepared: PreparedNode,
+): ServerOrder {
   const part = prepared.components.find((each) => each.component === component);
-  const of = { component: component as CaptureOrder['component'], role: part?.role ?? component, predecessors: [] };
-  return { source: { kind, id }, order: { ...order, ...of } };
+  const target = { component: component as CaptureOrder['component'], role: part?.role ?? component, predecessors: [] };
+  return { source: { kind, id }, order: { ...order, ...target } };
 }
 
-/** In the order of the waves. Makes a call to RDS for each database there. */
-async function databasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
+/** Lists the node's databases in capture order. Calls RDS once for each database that is there. */
+async function listDatabasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
   const volumes = databaseVolumes(node);
   const found: QuietDatabase[] = [];
@@ -108,49 +121,49 @@ async function databasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): P
     found.push({
       component,
       readPositions,
-      source: source ?? (await sourceInRds(loaded, prepared, part)),
+      source: source ?? (await resolveRdsSource(loaded, prepared, component)),
       ...(withServer && { withServer }),
     });
   }
   return found;
 }
 
-type Part = Pick<PreparedNode['components'][number], 'component' | 'role'>;
-
-async function sourceInRds(
-  loaded: LoadedConfig,
-  { node }: PreparedNode,
-  { component, role }: Part,
-): Promise<PostgresSource> {
-  const about = { id: `${node.name}/${component}`, node: node.name, component: ComponentName.parse(component), role };
-  const reached = await reachInRds(loaded, { ...about, config: node }, undefined);
-  if (typeof reached === 'string') throw new SourceUnusable(reached, 'Look at it in RDS.');
-  return reached.source;
+async function resolveRdsSource(loaded: LoadedConfig, { node }: PreparedNode, name: string): Promise<PostgresSource> {
+  const component = { id: `${node.name}/${name}`, component: ComponentName.parse(name), config: node };
+  const database = await findRdsDatabase(loaded, component, undefined);
+  if (typeof database === 'string') throw new SourceUnusable(database, 'Check the database in RDS.');
+  return database.source;
 }
 
-/** A component whose database is in RDS, captured by the snapshot of its whole server while nothing writes. */
-export function serverCapture(
+/** Creates the capture of a database in RDS: a snapshot of its whole server while the writers are stopped. */
+export function createServerCapture(
   { component, kind, id }: SnapshotSource,
-  quieten: Quieten,
+  quiesce: Quiesce,
   loaded: LoadedConfig,
   prepared: PreparedNode,
   { vault, clock, env }: CapturePorts,
 ): LocalCapture {
   return {
     source: { kind: 'rds', at: `rds:${kind}:${id}` },
-    // Whatever would fail while the writers are stopped.
+    // Finds in advance what would otherwise fail while the writers are stopped.
     check: async () => {
       const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
       await openServerCaptures(vault, clock).check({ kind, id });
-      const source = await sourceInRds(loaded, prepared, { component, role: component });
+      const source = await resolveRdsSource(loaded, prepared, component);
       await (await openSession(parseConnection(source), { environment: env })).close();
     },
     take: async (order, watch) => {
-      const { read, servers } = await quieten(order, watch);
-      const own = read.get(component);
+      const { read, servers } = await quiesce(order, watch);
+      const position = read.get(component);
       const server = servers.rds.get(component);
-      if (own === undefined || server === undefined) throw new Error(`${component} was not captured with its server`);
-      return { ...server, startedAt: own.at, reading: own.reading, notes: { ...server.notes, ...own.notes } };
+      if (position === undefined || server === undefined)
+        throw new Error(`${component} was not captured with its server`);
+      return {
+        ...server,
+        startedAt: position.at,
+        reading: position.reading,
+        notes: { ...server.notes, ...position.notes },
+      };
     },
   };
 }

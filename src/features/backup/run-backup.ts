@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Interrupted } from '../../cli/exit-codes.ts';
+import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
-import type { Manifest, Reason } from '../../core/sets/manifest.ts';
+import type { Reason } from '../../core/sets/manifest.ts';
 import type { PendingSnapshot } from '../../core/sets/volumes.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createHolderId, isHolderDead } from '../../local/holder.ts';
@@ -13,6 +13,7 @@ import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
+import { Interrupted } from '../shared/interrupted.ts';
 import { buildRun, type PreparedNode } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
@@ -25,23 +26,23 @@ import { haltOf, startStoppedFirst } from './halts.ts';
 import { oldNodeDoubt } from './old-node.ts';
 import { createBackupRuntime } from './runtime/backup.ts';
 import { refuseTwin } from './slot-twins.ts';
-import { removeTaken } from './volumes/take.ts';
+import { removeFailedRunSnapshots } from './volumes/take.ts';
 
 export interface BackupRequest {
   readonly slot: Slot;
   readonly reason: Reason;
 }
 
-export interface BackupWorld {
+export interface BackupDeps {
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
   readonly onCapture: (component: string, event: CaptureEvent) => void;
-  /** Gets what became of nodes that a killed run had left stopped, and whether the node may be one that was replaced. */
+  /** Receives warnings, such as about nodes that a killed run left stopped, or a node that a restore has replaced. */
   readonly warn?: (line: string) => void;
   /** Default: `pg_dump`. */
   readonly dumper?: Dumper;
-  /** Default: the registry's. The demo uses another one to show a wrong order. */
+  /** Looks up a protocol; default: in the registry. The demo overrides it to capture in the wrong order. */
   readonly protocolNamed?: (name: string) => Protocol;
 }
 
@@ -53,27 +54,27 @@ export interface BackupResult {
   readonly vault: Vault;
 }
 
-/** Another run is at this slot. */
+/** Another run holds the lease of this slot. */
 export const SlotRunning = defineError('SlotRunning', 'external');
 export type SlotRunning = InstanceType<typeof SlotRunning>;
 
 /** A built file of the package is missing. */
 export const NotBuilt = defineError('NotBuilt', 'usage');
 
-/** Runs the backup workflow once in this process. Rejects with the error that ended it; then there is no new set. */
+/** Runs the backup workflow once in this process. Rejects with the error that ended it; no set is then added. */
 export async function runBackup(
   loaded: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
-  { clock, env, signal, onCapture, dumper, warn = () => {}, ...world }: BackupWorld,
+  { clock, env, signal, onCapture, dumper, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await startStoppedFirst(loaded, clock, warn);
   const run = buildRun(loaded, prepared, request.slot, request.reason);
   const { folder: vaultFolder } = loaded.config.vault;
   const vault = await openWritableVault(loaded.config.vault, loaded.path);
   await refuseTwin(vault, run.node, request.slot);
-  const doubt = await oldNodeDoubt(vault, prepared.node);
-  if (doubt !== undefined) warn(`${doubt.text}. ${doubt.remedy}`);
+  const oldNode = await oldNodeDoubt(vault, prepared.node);
+  if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
   const signer = await openVaultSigner(loaded, vault);
   const encryption = await openEncryption(loaded);
   const taken: PendingSnapshot[] = [];
@@ -86,21 +87,37 @@ export async function runBackup(
     signer,
     holderGone: isHolderDead,
     protocolNamed: getProtocol,
-    ...world,
+    ...overrides,
     captures: localCaptures(captures, onCapture),
   });
   const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {
     const { reason } = signal;
     const halt = reason instanceof Interrupted ? await haltOf(loaded, run.node) : undefined;
     if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
-    for (const line of await removeTaken(taken, { vault, node: run.node, since })) warn(line);
+    for (const line of await removeFailedRunSnapshots(taken, { vault, node: run.node, since })) warn(line);
     throw error;
   });
-  const { claimSlot, sealManifest } = await done;
-  if (claimSlot.outcome === 'running') throw slotRunning(request.slot, claimSlot.fence);
-  const set = sealManifest?.set ?? claimSlot.set;
-  const manifest = await readManifest(vault, run.node, Number(set.split('/')[1]));
+  const result = await readBackupResult(vault, run.node, request.slot, await done);
   if (vaultFolder !== undefined) await refillReserve(loaded.path(vaultFolder));
+  return result;
+}
+
+/** The fields of the backup workflow's output that identify the set. */
+export const BackupWorkflowOutput = z.object({
+  claimSlot: z.object({ outcome: z.enum(['taken', 'sealed', 'running']), fence: z.int(), set: z.string() }),
+  sealManifest: z.object({ set: z.string() }).optional(),
+});
+
+/** Reads the manifest of the set that a finished workflow names. Rejects with `SlotRunning`. */
+export async function readBackupResult(
+  vault: Vault,
+  node: string,
+  slot: Slot,
+  { claimSlot, sealManifest }: z.infer<typeof BackupWorkflowOutput>,
+): Promise<BackupResult> {
+  if (claimSlot.outcome === 'running') throw slotRunning(slot, claimSlot.fence);
+  const set = sealManifest?.set ?? claimSlot.set;
+  const manifest = await readManifest(vault, node, Number(set.split('/')[1]));
   if (manifest === undefined) throw new Error(`the set ${set} was sealed, but its manifest is missing`);
   return { outcome: sealManifest === undefined ? 'already-sealed' : 'sealed', set, manifest, vault };
 }
@@ -120,7 +137,3 @@ export const slotRunning = (slot: Slot, fence: number): SlotRunning =>
     `another run is at slot ${slot} (attempt ${fence})`,
     'Wait for it: `ledgerhold status` shows it. If its process is gone, its lease ends within 15 minutes.',
   );
-
-/** Why the order of a sealed set is not proven; empty if it is. */
-export const doubts = ({ verdict }: Manifest): readonly string[] =>
-  verdict.status === 'unknown' ? verdict.reasons : [];

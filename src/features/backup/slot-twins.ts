@@ -6,11 +6,11 @@ import { UsageError } from '../shared/usage-error.ts';
 const INSTANT = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
 /**
- * Rejects with `UsageError` if an earlier slot has the same id in other letter case. Both would have the same files on disks
- * that ignore case, as on macOS and Windows, here or at a member.
+ * Rejects with `UsageError` if an earlier slot differs from this one only in letter case. Their files would collide on
+ * case-insensitive disks, as on macOS and Windows, in this vault or in a member's copy.
  */
 export async function refuseTwin(vault: Vault, node: string, slot: Slot): Promise<void> {
-  // Ids of schedules have no such twins.
+  // Slots that are timestamps cannot differ only in case.
   if (INSTANT.test(slot)) return;
   for await (const { key } of vault.list(getLeasesPrefix(node))) {
     const [, , other = ''] = key.split('/');

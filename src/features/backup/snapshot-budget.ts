@@ -14,23 +14,28 @@ import {
 } from '../../core/snapshots/budget.ts';
 import { snapshotSources } from './snapshot-sources.ts';
 
-/** A budget, and what to change if it is exceeded. */
+/** A snapshot budget, with the problem and remedy if it will be exceeded. */
 export interface ToldBudget extends SnapshotBudget {
   readonly overrun?: { readonly text: string; readonly remedy: string };
 }
 
-const inRds = (config: Config) => listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
+const listRdsNodes = (config: Config) => listSnapshotNodes(getBackupNodes(config), getCaptureSources(config));
 
-/** The retention of a node's sets. Without one in the config, only nodes with snapshots have any: these have a quota. */
+/**
+ * Returns the retention of a node's sets. If the config has none, only nodes with RDS snapshots get a default, because
+ * AWS limits the number of snapshots.
+ */
 export function keepOf(config: Config, node: SetNode): Keep {
   return (
-    config.retention ?? (snapshotSources(node).length > 0 ? chooseDefaultRetention(inRds(config)) : undefined) ?? {}
+    config.retention ??
+    (snapshotSources(node).length > 0 ? chooseDefaultRetention(listRdsNodes(config)) : undefined) ??
+    {}
   );
 }
 
-/** The snapshots that the deployed network needs. Empty if none of its nodes has a database in RDS. */
+/** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */
 export function snapshotBudgetsOf(config: Config, limits: SnapshotLimits = LIMITS): ToldBudget[] {
-  const nodes = inRds(config);
+  const nodes = listRdsNodes(config);
   return computeSnapshotBudgets(nodes, config.retention ?? chooseDefaultRetention(nodes), limits).map((budget) =>
     budget.failsOnDay === undefined ? budget : { ...budget, overrun: describeBudgetOverrun(budget, nodes) },
   );

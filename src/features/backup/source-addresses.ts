@@ -21,10 +21,13 @@ import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
-/** Addresses as receipts have them, by component. */
+/** Source addresses by component, in the form that receipts record. */
 export type Addresses = ReadonlyMap<string, string>;
 
-/** The addresses that a stack gets from this config: of snapshots, of dumps in Fargate, and of nodes that a Lambda calls. */
+/**
+ * Lists the addresses that a stack deployed from this config captures: RDS snapshots, dumps in Fargate, and nodes that
+ * a Lambda calls.
+ */
 export function listDeployedAddresses(config: Config, node: SetNode): Addresses {
   const addresses = new Map<string, string>();
   for (const [component, source] of Object.entries(getCaptureSources(config)[node.name] ?? {})) {
@@ -35,7 +38,7 @@ export function listDeployedAddresses(config: Config, node: SetNode): Addresses 
   return addresses;
 }
 
-/** The same, with the databases that this machine dumps. */
+/** Lists the deployed addresses and those of the databases that this machine dumps. */
 export function listAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
   const dumped = [...databases].map(([component, source]) => [component, describeSource(source)] as const);
   return new Map([...dumped, ...listDeployedAddresses(config, node)]);
@@ -47,7 +50,7 @@ export async function readNewestManifest(vault: Vault, node: string): Promise<Ma
   return undefined;
 }
 
-/** Where a set was captured. Leaves out damaged receipts, which `verify` reports. */
+/** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */
 export async function readCapturedAddresses(vault: Vault, { components }: Manifest): Promise<Addresses> {
   const addresses = new Map<string, string>();
   for (const { component, start } of components) {
@@ -61,13 +64,13 @@ export const DeploymentOutdated = defineError(
   'DeploymentOutdated',
   'usage',
   (set: string, changes: readonly string[]) => [
-    `${set} is not of the sources in the config: ${changes.join('; ')}`,
+    `${set} was not captured from the sources in the config: ${changes.join('; ')}`,
     'Deploy the config with `npx cdk deploy --all`, and run `ledgerhold backup`. If the config is the outdated one, correct it.',
   ],
 );
 export type DeploymentOutdated = InstanceType<typeof DeploymentOutdated>;
 
-/** Compares a set of a deployed node with the config; by default the newest one. Undefined if it has the config's sources. */
+/** Compares the sources of a deployed node's set, by default the newest, with the config. Undefined if they match. */
 export async function findOutdatedDeployment(
   vault: Vault,
   config: Config,
@@ -86,7 +89,10 @@ export async function findOutdatedDeployment(
   return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);
 }
 
-/** For `status`: nodes whose runs a restore refuses, and those whose newest set is not of the config's sources. */
+/**
+ * Lists warnings for nodes whose backups are blocked after a restore, or whose newest set was captured from other
+ * sources than the config's.
+ */
 export async function listSourceWarnings(vault: Vault, config: Config): Promise<string[]> {
   const warnings: string[] = [];
   for (const node of config.nodes.filter(isSetNode)) {

@@ -30,41 +30,41 @@ export interface Standing {
   readonly node: string;
   /** The newest set that can be read. */
   readonly last: StoredManifest | undefined;
-  /** By component: when its newest capture started. Later changes are in no set. */
+  /** When the newest capture of each component started. Later changes are in no set. */
   readonly capturedAt: Readonly<Record<string, string>>;
   readonly kept: number;
   readonly running: readonly Lease[];
   /** The newest attempt, if it failed after the newest set. */
   readonly failed: Lease | undefined;
-  /** The newest failed attempt since then, also while another one runs. */
+  /** The newest attempt that failed after the newest set, even if a later attempt is running. */
   readonly lastFailure: Lease | undefined;
-  /** The newest drill that has proved something, or if none has, the newest one. */
+  /** The newest drill that passed or failed. If there is none, the newest inconclusive one. */
   readonly drill: DrillRecord | undefined;
-  /** A later drill that has proved nothing. */
+  /** The newest inconclusive drill after `drill`. */
   readonly laterDrill: DrillRecord | undefined;
-  /** Which running node has got the node’s keys last; undefined if none has. */
+  /** The last transfer of the node's keys to another running node; undefined if there was none. */
   readonly takeover: Takeover | undefined;
-  /** The newest restore of its databases, or its undoing; undefined if there was none. */
+  /** The newest restore or undo of the node's databases; undefined if there was none. */
   readonly restored: RestoreEntry | undefined;
   /** Documents that could not be read. */
   readonly damaged: readonly Finding[];
 }
 
-/** `status` needs only the newest attempts. */
+/** The number of slots whose leases are read: `status` needs only the newest attempts. */
 const NEWEST_SLOTS = 8;
 
 export async function standingOf(vault: Vault, node: string, now: Date): Promise<Standing> {
   const damaged: Finding[] = [];
   const seqs = await listManifestSeqs(vault, node);
-  const last = await newestReadable(vault, node, seqs, damaged);
-  const leases = await newestLeases(vault, node, damaged);
+  const last = await findNewestReadableManifest(vault, node, seqs, damaged);
+  const leases = await readNewestLeases(vault, node, damaged);
   const [newest] = leases;
   const sealedAt = last === undefined ? Number.NEGATIVE_INFINITY : Date.parse(last.value.sealedAt);
   return {
     node,
     last,
-    capturedAt: last === undefined ? {} : await capturedAt(vault, last, damaged),
-    kept: await keptOf(vault, node, seqs, damaged),
+    capturedAt: last === undefined ? {} : await readCaptureTimes(vault, last, damaged),
+    kept: await countRetainedSets(vault, node, seqs, damaged),
     running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
     failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
     lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
@@ -75,7 +75,7 @@ export async function standingOf(vault: Vault, node: string, now: Date): Promise
   };
 }
 
-async function newestReadable(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]) {
+async function findNewestReadableManifest(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]) {
   for (const seq of seqs.toReversed()) {
     const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) return manifest;
@@ -83,8 +83,8 @@ async function newestReadable(vault: Vault, node: string, seqs: readonly number[
   return undefined;
 }
 
-/** By component: when its capture started. */
-async function capturedAt(
+/** Reads when the capture of each component of a set started. */
+async function readCaptureTimes(
   vault: Vault,
   { value }: StoredManifest,
   damaged: Finding[],
@@ -99,15 +99,23 @@ async function capturedAt(
   return times;
 }
 
-async function keptOf(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]): Promise<number> {
+async function countRetainedSets(
+  vault: Vault,
+  node: string,
+  seqs: readonly number[],
+  damaged: Finding[],
+): Promise<number> {
   const tombstones = await mapConcurrent(seqs, (seq) =>
     readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq)),
   );
   return tombstones.filter((tombstone) => tombstone === undefined).length;
 }
 
-/** Newest first, by the store's own times, because a slot may have any name. */
-export async function newestLeases(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
+/**
+ * Reads the current lease of the newest slots, newest first. Slots are picked by the vault's modification times,
+ * because a slot may have any name.
+ */
+export async function readNewestLeases(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
   const newest = new Map<string, { key: string; at: Date }>();
   for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node))) {
     const slot = key.slice(getLeasesPrefix(node).length).split('/')[0] ?? '';
@@ -117,22 +125,22 @@ export async function newestLeases(vault: Vault, node: string, damaged: Finding[
   const ranked = [...newest.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, NEWEST_SLOTS);
   await mapConcurrent(ranked, async ({ key }) => {
     const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
-    if (lease !== undefined) leases.push(await asItStands(vault, node, lease.value, damaged));
+    if (lease !== undefined) leases.push(await resolveHeldLease(vault, node, lease.value, damaged));
   });
   return leases.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
-/** The error name of a killed process. */
+/** The error name for a run whose process was killed. */
 export const PROCESS_GONE = 'ProcessGone';
 
-/** Corrects the lease of a killed process: it may have sealed the slot before, or has failed. */
-async function asItStands(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
+/** Corrects a lease that is still marked as held: its run may have sealed the slot already, or been killed. */
+async function resolveHeldLease(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
   const { state, slot, head, holder } = lease;
   if (state !== 'held') return lease;
-  const sealed = async () =>
+  const findSealedManifest = async () =>
     (await findSlotManifest(vault, SETS, { node, slot }, head)) ??
     (await findSlotManifest(vault, HISTORY, { node, slot }, head));
-  const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), sealed);
+  const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), findSealedManifest);
   if (manifest !== undefined) return { ...lease, state: 'sealed' };
   if (!isHolderDead(holder)) return lease;
   const message = 'its process was killed; the next run takes the slot over';

@@ -1,12 +1,12 @@
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
 
-const refuse = () => Promise.reject(new TypeError('this vault is not there yet'));
+const rejectWrite = () => Promise.reject(new TypeError('this vault is not there yet'));
 
-/** Stands for the vault that a deployment makes. It is empty, and nothing can be written. */
+/** A placeholder for the vault that `cdk deploy` will create. It is empty and rejects writes. */
 export const vaultToCome: Vault = {
   url: 'the one that `cdk deploy` makes',
-  putOnce: refuse,
-  writeOnce: refuse,
+  putOnce: rejectWrite,
+  writeOnce: rejectWrite,
   get: async () => undefined,
   stat: async () => undefined,
   read: (key) => {

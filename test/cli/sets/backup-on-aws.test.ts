@@ -1,10 +1,10 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { errorPage } from '../../../src/cli/error-pages.ts';
 import type { TerminationSignal } from '../../../src/cli/exit-codes.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { Run } from '../../../src/core/sets/run.ts';
+import { lookUpError } from '../../../src/features/backup/aws/error-docs.ts';
 import { executionsOf, executionsOfAll } from '../../../src/features/backup/deployment.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -248,6 +248,6 @@ describe('status of a node that is deployed', () => {
 });
 
 test('the page of errors gives kind and remedy by name', async () => {
-  expect(await errorPage('StaleSet')).toEqual({ kind: 'violation', remedy: expect.stringMatching(/^[A-Z].*\.$/) });
-  expect(await errorPage('SomethingElse')).toEqual({ kind: 'external' });
+  expect(await lookUpError('StaleSet')).toEqual({ kind: 'violation', remedy: expect.stringMatching(/^[A-Z].*\.$/) });
+  expect(await lookUpError('SomethingElse')).toEqual({ kind: 'external' });
 });

@@ -1,90 +1,63 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { getInitialSettings } from '../../../config/every.ts';
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
 import { ChainSettings } from '../../../core/chain/settings.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { whoActs } from '../../../features/members/members.ts';
-import { loadConfig } from '../../../features/shared/config.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
-import { openVault, openWritableVault } from '../../../features/shared/vaults.ts';
-import { readSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
+import { listChainSchedules, setChainSchedule } from '../../../features/backup/chain/schedules.ts';
+import {
+  ChainScheduleJson,
+  ChainSchedulesJson,
+  toChainScheduleJson,
+  toChainSchedulesJson,
+} from '../../../features/backup/chain/schedules-json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import { loadContext } from '../../context.ts';
+import { formatChainSchedule, formatChainSchedules } from '../../render/chain/schedules.ts';
 
-interface SetFlags {
+interface SetOptions {
   readonly enable?: boolean;
   readonly disable?: boolean;
   readonly timesADay?: ChainSettings['timesADay'];
 }
 
 export function define(command: Command, act: HandlerFactory): void {
-  command
-    .command('list')
-    .description('every chain: is it enabled, how often it runs, and who set that')
-    .action(act(nodesList));
+  command.command('list').description('show each chain’s backup schedule, and who set it').action(act(runNodesList));
   command
     .command('set')
-    .description('change the settings of a chain in the vault, from the next slot on; others stay')
-    .argument('<node>', 'a chain of the configuration')
-    .addOption(new Option('--enable', 'start its runs').conflicts('disable'))
-    .option('--disable', 'they are not')
-    .option('--times-a-day <n>', '1 to 4', timesADay)
-    .action(act<SetFlags>(nodesSet));
+    .description('change a chain’s backup schedule in the vault, from the next slot on; omitted settings are kept')
+    .argument('<node>', 'a chain in the config')
+    .addOption(new Option('--enable', 'turn scheduled backups on').conflicts('disable'))
+    .option('--disable', 'turn scheduled backups off')
+    .option('--times-a-day <n>', 'the number of backups a day, 1 to 4', parseTimesADay)
+    .action(act<SetOptions>(runNodesSet));
 }
 
-function timesADay(text: string): ChainSettings['timesADay'] {
+function parseTimesADay(text: string): ChainSettings['timesADay'] {
   const parsed = ChainSettings.shape.timesADay.safeParse(Number(text));
   if (parsed.success) return parsed.data;
-  throw new InvalidArgumentError('it is 1, 2, 3 or 4.');
+  throw new InvalidArgumentError('it must be 1, 2, 3 or 4.');
 }
 
-export async function nodesList(shell: CliContext): Promise<CommandResult> {
-  const { config, path } = await loadConfig(shell);
-  const vault = await openVault(config.vault, path);
-  const chains = await Promise.all(config.nodes.filter(isChainNode).map((node) => nounsOf(vault, node)));
+async function runNodesList(cli: CliContext): Promise<CommandResult> {
+  const schedules = await listChainSchedules(await loadContext(cli));
   return {
     exit: 0,
-    code: chains.length === 0 ? 'NO_CHAINS' : 'NODES',
-    data: { vault: vault.url, nodes: chains },
-    text: chains.length === 0 ? ['no chain in the configuration'] : chains.map(textOf),
+    code: schedules.nodes.length === 0 ? 'NO_CHAINS' : 'NODES',
+    data: toChainSchedulesJson(schedules),
+    schema: ChainSchedulesJson,
+    text: formatChainSchedules(schedules),
   };
 }
 
-export async function nodesSet(
-  shell: CliContext,
-  flags: SetFlags,
-  [name = '']: readonly string[],
+async function runNodesSet(
+  cli: CliContext,
+  { enable, disable, timesADay }: SetOptions,
+  [node = '']: readonly string[],
 ): Promise<CommandResult> {
-  const { config, path } = await loadConfig(shell);
-  const node = config.nodes.filter(isChainNode).find((each) => each.name === name);
-  if (node === undefined) {
-    const chains = config.nodes.filter(isChainNode).map((each) => each.name);
-    throw new UsageError(
-      `the configuration has no chain ${name}`,
-      `Name one of: ${chains.join(', ') || 'there is none'}.`,
-    );
-  }
-  const enabled = flags.enable === true ? true : flags.disable === true ? false : undefined;
-  if (enabled === undefined && flags.timesADay === undefined) {
-    throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');
-  }
-  const vault = await openWritableVault(config.vault, path);
-  await claimVaultFormat(vault, config.network);
-  const ports = { vault, clock: shell.clock, network: config.network, by: whoActs() };
-  await updateChainSettings(ports, name, getInitialSettings(node), { enabled, timesADay: flags.timesADay });
-  const nouns = await nounsOf(vault, node);
-  return { exit: 0, code: nouns.enabled ? 'ENABLED' : 'DISABLED', data: { ...nouns }, text: [textOf(nouns)] };
-}
-
-async function nounsOf(vault: Vault, node: EthereumNode) {
-  const stored = (await readSettings(vault, node.name))?.value;
-  const { enabled, timesADay: times } = stored ?? getInitialSettings(node);
-  const set = { version: stored?.n ?? 0, at: stored?.at ?? null, by: stored?.by ?? null };
-  return { node: node.name, enabled, timesADay: times, ...set };
-}
-
-function textOf({ node, enabled, timesADay: times, by, at }: Awaited<ReturnType<typeof nounsOf>>): string {
-  const who = by === null ? 'as configured' : `set by ${by} at ${at}`;
-  return `${node}  ${enabled ? `${times} times a day` : 'not enabled'}, ${who}`;
+  const enabled = disable === true ? false : enable;
+  const schedule = await setChainSchedule(await loadContext(cli), { node, enabled, timesADay });
+  return {
+    exit: 0,
+    code: schedule.enabled ? 'ENABLED' : 'DISABLED',
+    data: toChainScheduleJson(schedule),
+    schema: ChainScheduleJson,
+    text: [formatChainSchedule(schedule)],
+  };
 }

@@ -1,52 +1,38 @@
+import { formatCount } from '../../../core/format-count.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Comparison } from '../../../core/sets/positions.ts';
-import { type BackupResult, doubts } from '../../../features/backup/run-backup.ts';
+import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
+import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import { identitiesNoun, identitiesRows } from './identities.ts';
+import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
+import { identitiesRows } from './identities.ts';
 
-export function backupNouns({ outcome, set, manifest: { value, sha256 }, vault }: BackupResult): object {
-  const { node, seq, slot, fence, reason, sealedAt, verdict, waves, spreadSeconds, components } = value;
-  return {
-    outcome,
-    set,
-    node,
-    seq,
-    slot,
-    fence,
-    reason,
-    sealedAt,
-    manifest: sha256,
-    vault: vault.url,
-    verdict: verdict.status,
-    ...(verdict.status === 'unknown' ? { reasons: verdict.reasons } : {}),
-    comparisons: verdict.comparisons,
-    waves,
-    spreadSeconds,
-    components: components.map(({ component, role, artifacts }) => ({ component, role, artifacts })),
-    bytes: getSetBytes(value),
-    ...identitiesNoun(value),
-  };
+export function formatNodeBackup(backup: NodeBackup): string[] {
+  if (backup.kind === 'set') return formatSetBackup(backup.set);
+  const { chain, payloads } = backup;
+  return [...formatChainBackup(chain), ...(payloads === undefined ? [] : ['', ...formatSetBackup(payloads)])];
 }
 
-export function backupText(result: BackupResult): string[] {
-  const { value, sha256 } = result.manifest;
-  const done = result.outcome === 'sealed' ? 'Sealed' : 'Nothing to do: this slot is sealed as';
+export function formatSetBackup(backup: SetBackup): string[] {
+  const { value: manifest, sha256 } = backup.manifest;
+  const { waves, spreadSeconds, components, verdict } = manifest;
   return [
-    `${done} ${result.set}, slot ${value.slot}, in ${result.vault.url}`,
+    formatBackupHeading(backup),
     ...formatTable([
-      ['  order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['  spread', formatSeconds(value.spreadSeconds)],
-      ['  stored', `${formatBytes(getSetBytes(value))} in ${value.components.length} components`],
-      ...value.verdict.comparisons.map((comparison) => ['  position', comparisonText(comparison)]),
-      ['  verdict', value.verdict.status],
-      ...doubts(value).map((doubt) => ['  unproven', doubt]),
-      ...identitiesRows(value).map(([name, text]) => [`  ${name}`, text]),
+      ['  order', waves.map((wave) => wave.join(' + ')).join(' → ')],
+      ['  spread', formatSeconds(spreadSeconds)],
+      ['  stored', `${formatBytes(getSetBytes(manifest))} in ${formatCount(components.length, 'component')}`],
+      ...verdict.comparisons.map((comparison) => ['  position', comparisonText(comparison)]),
+      ['  verdict', verdict.status],
+      ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  unproven', reason]) : []),
+      ...identitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
       ['  manifest', sha256],
     ]),
+    ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),
   ];
 }
 
-/** `app-behind-participant: validator-app ingested 66 ≤ participant ledger-end 70`. */
+/** Formats two compared positions, such as `app-behind-participant: validator-app 66 ≤ participant 70`. */
 export function comparisonText({ law, scope, lower, upper }: Comparison): string {
   const on = scope === undefined ? '' : ` on ${scope}`;
   return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;

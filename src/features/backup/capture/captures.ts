@@ -37,33 +37,33 @@ export interface LocalCaptures extends Captures {
 
 /** Runs captures in this process. The same capture has the same handle, so a repeated start finds the first one. */
 export function localCaptures(
-  captureOf: (component: string) => LocalCapture,
+  getCapture: (component: string) => LocalCapture,
   onEvent: (component: string, event: CaptureEvent) => void,
 ): LocalCaptures {
   const jobs = new Map<string, Job>();
   const abort = new AbortController();
-  const jobOf = (handle: string): Job => {
+  const getJob = (handle: string): Job => {
     const job = jobs.get(handle);
-    if (job === undefined) throw lost(handle);
+    if (job === undefined) throw createUnknownHandleError(handle);
     return job;
   };
   return {
     check: async (components) => {
-      for (const component of components) await captureOf(component).check?.(abort.signal);
+      for (const component of components) await getCapture(component).check?.(abort.signal);
     },
-    source: ({ component }) => captureOf(component).source,
+    source: ({ component }) => getCapture(component).source,
     start: async (order) => {
-      const handle = handleOf(order);
-      if (!jobs.has(handle)) jobs.set(handle, begin(captureOf(order.component), order, abort.signal, onEvent));
+      const handle = getHandle(order);
+      if (!jobs.has(handle)) jobs.set(handle, startJob(getCapture(order.component), order, abort.signal, onEvent));
       return handle;
     },
     poll: async (handle, waitSeconds) => {
-      const job = jobOf(handle);
-      const ended = await endsWithin(job.ended, waitSeconds);
+      const job = getJob(handle);
+      const ended = await waitForEnd(job.ended, waitSeconds);
       return { ended, progress: job.progress };
     },
-    finish: async (handle) => jobOf(handle).ended,
-    // These captures lie in the vault, which was checked before.
+    finish: async (handle) => getJob(handle).ended,
+    // Nothing to confirm: local captures are stored in the vault, which was already checked.
     attest: async () => {},
     stop: async (reason) => {
       abort.abort(reason);
@@ -72,32 +72,32 @@ export function localCaptures(
   };
 }
 
-const handleOf = ({ node, slot, fence, component }: CaptureOrder): string => `${node}/${slot}/${fence}/${component}`;
+const getHandle = ({ node, slot, fence, component }: CaptureOrder): string => `${node}/${slot}/${fence}/${component}`;
 
-function begin(
+function startJob(
   capture: LocalCapture,
   order: CaptureOrder,
   signal: AbortSignal,
   onEvent: (component: string, event: CaptureEvent) => void,
 ): Job {
-  const tell = (event: CaptureEvent) => onEvent(order.component, event);
+  const emit = (event: CaptureEvent) => onEvent(order.component, event);
   const state: { progress: Progress } = { progress: { bytes: 0 } };
   const progress = (now: Progress) => {
     state.progress = now;
-    tell({ kind: 'progress', progress: now });
+    emit({ kind: 'progress', progress: now });
   };
-  tell({ kind: 'started' });
+  emit({ kind: 'started' });
   const ended = capture.take(order, { signal, progress });
   // Only reports the error; `poll` throws it. This also avoids an unhandled rejection between two polls.
   ended.then(
-    (captured) => tell({ kind: 'ended', captured }),
-    (error: unknown) => tell({ kind: 'failed', error }),
+    (captured) => emit({ kind: 'ended', captured }),
+    (error: unknown) => emit({ kind: 'failed', error }),
   );
   return Object.assign(state, { ended });
 }
 
-/** Has `ended` resolved in time? Rejects with its error. */
-async function endsWithin(ended: Promise<unknown>, seconds: number): Promise<boolean> {
+/** Waits up to `seconds`, and returns whether `ended` has resolved. Rejects if `ended` does. */
+async function waitForEnd(ended: Promise<unknown>, seconds: number): Promise<boolean> {
   const timeUp = Promise.withResolvers<false>();
   const timer = setTimeout(() => timeUp.resolve(false), seconds * 1000);
   try {
@@ -107,7 +107,7 @@ async function endsWithin(ended: Promise<unknown>, seconds: number): Promise<boo
   }
 }
 
-const lost = (handle: string): CaptureFailed =>
+const createUnknownHandleError = (handle: string): CaptureFailed =>
   new CaptureFailed(
     `this process has no capture ${handle}`,
     'Run the backup again; a new attempt takes the slot over.',

@@ -21,10 +21,10 @@ export interface CapturePorts {
   readonly dumper?: Dumper;
 }
 
-/** A way to dump a database, and its name in `Artifact.content`. */
+/** A way to dump a database. `content` is its format, as recorded in `Artifact.content`. */
 export interface Dumper {
   readonly content: string;
-  /** A description for people. */
+  /** Describes the dump for display. */
   does(source: PostgresSource): string;
   /** Where the bytes come from, for the receipt. Default: the database. */
   sourceOf?(component: string): LocalCapture['source'];
@@ -38,10 +38,10 @@ export const PG_DUMP: Dumper = {
 };
 
 /** The part of a capture's order that a dump needs. */
-export type TakenOrder = Omit<CaptureOrder, 'predecessors'>;
+export type StorageOrder = Omit<CaptureOrder, 'predecessors'>;
 
-/** The database of a component, and the protocol's questions to it. */
-export interface DatabaseToTake {
+/** A component's database, with the protocol that reads its positions. */
+export interface CapturedDatabase {
   readonly source: PostgresSource;
   readonly protocol: Protocol;
   /** The registered participant, if there is one. */
@@ -52,12 +52,12 @@ export interface DatabaseToTake {
 }
 
 /**
- * Dumps a database into the vault, and reads its positions and the names of its keys in the same snapshot. Used on one
- * machine and in tasks.
+ * Dumps a database into the vault, and reads its positions and key names in the same snapshot. Used by self-hosted
+ * backups and by the Fargate task.
  */
 export async function takeDatabase(
-  { source, protocol, registered, bytesPerSecond, opened }: DatabaseToTake,
-  order: TakenOrder,
+  { source, protocol, registered, bytesPerSecond, opened }: CapturedDatabase,
+  order: StorageOrder,
   ports: CapturePorts,
   { signal, progress }: Watch,
 ): Promise<Captured> {
@@ -71,9 +71,9 @@ export async function takeDatabase(
     signal,
     onProgress: progress,
     ...(opened && { opened }),
-    readPositions: async (ask) => {
-      const reading = await readPositions(ask);
-      keys = await keyNotes(ask);
+    readPositions: async (query) => {
+      const reading = await readPositions(query);
+      keys = await readKeyNotes(query);
       return reading;
     },
     store: (dump) => storeCapture(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
@@ -81,10 +81,13 @@ export async function takeDatabase(
   return { ...captured, notes: { ...captured.notes, ...keys, ...buildEncryptionNote(ports.encryption) } };
 }
 
-/** The names of a node's keys. Empty if the database has none, or they are unclear: a backup must not fail for them. */
-export async function keyNotes(ask: QueryFacts): Promise<Record<string, string>> {
+/**
+ * Reads the names of a node's keys as receipt notes. Empty if the database has none or they cannot be parsed, which
+ * must not fail a backup.
+ */
+export async function readKeyNotes(query: QueryFacts): Promise<Record<string, string>> {
   try {
-    const keys = readNodeKeys(await ask(KEY_QUERIES));
+    const keys = readNodeKeys(await query(KEY_QUERIES));
     return keys === undefined ? {} : buildKeyNotes(keys);
   } catch (error) {
     if (error instanceof PositionUnclear) return {};
@@ -92,7 +95,7 @@ export async function keyNotes(ask: QueryFacts): Promise<Record<string, string>>
   }
 }
 
-export interface Form extends Partial<Pick<Watch, 'signal'>> {
+export interface ArtifactFormat extends Partial<Pick<Watch, 'signal'>> {
   /** The artifact's file extension, without those of its encodings. */
   readonly name: string;
   readonly content: string;
@@ -101,19 +104,19 @@ export interface Form extends Partial<Pick<Watch, 'signal'>> {
 
 export function storeCapture(
   ports: CapturePorts,
-  order: TakenOrder,
+  order: StorageOrder,
   bytes: AsyncIterable<Uint8Array>,
-  form: Form,
+  form: ArtifactFormat,
 ): Promise<Artifact> {
-  const { name, options } = storedAs(ports, order, form);
+  const { name, options } = getStoreOptions(ports, order, form);
   return storeArtifact(ports.vault, `${order.prefix}${order.component}${name}`, bytes, options);
 }
 
-/** How captured bytes are stored. `name`: the extension with those of the encodings. */
-export function storedAs(
+/** Returns the options for storing a capture. `name` is the file extension, including those of the encodings. */
+export function getStoreOptions(
   { encryption }: CapturePorts,
-  { network, node, slot, component }: TakenOrder,
-  { name, ...form }: Form,
+  { network, node, slot, component }: StorageOrder,
+  { name, ...form }: ArtifactFormat,
 ): { readonly name: string; readonly options: StoreOptions } {
   const sealed = encryption.encoding === undefined ? '' : encryption.encoding === 'age' ? '.age' : '.sealed';
   const context = { network, node, slot, component, content: form.content };

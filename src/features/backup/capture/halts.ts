@@ -8,73 +8,74 @@ import { getErrorCode, translateDiskErrors } from '../../../local/disk-errors.ts
 import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 
-/** Says on this machine's disk that a service is stopped for a capture, so that the next process can start it. */
+/** A file that records that a service is stopped for a capture, so that a later process can restart the service. */
 const HaltNote = z.strictObject({
   format: z.literal('ledgerhold/halt/1'),
   node: NodeName,
   component: z.string(),
   at: Instant,
-  /** The process that has stopped it; null if that could not start it again. */
+  /** The process that stopped the service; null if it failed to restart the service. */
   holder: z.string().nullable(),
 });
 export type HaltNote = z.infer<typeof HaltNote>;
 
-/** Another process of ours has stopped the service, and may still work with it. */
+/** Another Ledgerhold process has stopped the service, and may still be capturing it. */
 export const HaltedElsewhere = defineError('HaltedElsewhere', 'external', (node: string, at: string, file: string) => [
   `another run has stopped ${node} at ${at}, and has not started it again yet`,
   `Wait for it. If that was another container, or another machine with this folder: start ${node}, then remove ${file}.`,
 ]);
 
-/** Our own backup has stopped the node, and nothing could start it again. */
+/** A backup stopped the node, and restarting it failed. */
 export const LeftStopped = defineError('LeftStopped', 'external', (node: string, at: string, why?: string) => [
   `${node} DOES NOT RUN: a backup stopped it at ${at}, and it does not start again${why === undefined ? '' : `: ${why}`}`,
-  'Look at the node’s log and start it by hand, now. The next `backup`, `serve` or `doctor` tries too.',
+  'Check the node’s log and start it by hand, now. The next `backup`, `serve` or `doctor` tries too.',
 ]);
 
-/** Our own backup has stopped the node, and was killed. */
+/** A backup stopped the node, and was killed before it could restart the node. */
 export const HaltAbandoned = defineError('HaltAbandoned', 'external', (node: string, at: string) => [
   `a backup stopped ${node} at ${at}, and was killed before it had started it again`,
   'Run `ledgerhold doctor` or `ledgerhold backup`, now: either starts it.',
 ]);
 
-/** In notes: no service was stopped, but users are kept away from the node. */
+/** The component name in a halt note when a restore blocks users' access to the node, without stopping a service. */
 export const GATE = 'gate';
 
-/** Our own restore keeps users away, and nothing could let them in again. */
+/** A restore blocked users' access to the node, and reopening it failed. */
 export const LeftClosed = defineError('LeftClosed', 'external', (node: string, at: string, why?: string) => [
   `users CANNOT REACH ${node}: a restore closed its gate at ${at}, and it does not open again${why === undefined ? '' : `: ${why}`}`,
   'Run the command of `gate.open` by hand, now. The next `backup`, `serve` or `doctor` tries too.',
 ]);
 
-const leftAs = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
+const createNotUndoneError = ({ component, node, at }: HaltNote, why?: string): LedgerholdError =>
   component === GATE ? new LeftClosed(node, at, why) : new LeftStopped(node, at, why);
 
 export interface HaltPorts {
-  /** Of the notes. */
+  /** The folder of the halt notes. */
   readonly folder: string;
   readonly clock: Clock;
-  /** For starting the service after an interruption: with a signal that does not abort. */
+  /** These ports have a signal that never aborts, so that the service is restarted even after an interruption. */
   readonly service: ServicePorts;
 }
 
 /** The component that needs the service stopped. */
-type HaltOf = Pick<HaltNote, 'node' | 'component'>;
+type HaltTarget = Pick<HaltNote, 'node' | 'component'>;
 
-const fileOf = (folder: string, { node, component }: HaltOf): string => join(folder, `${node}-${component}.json`);
+const getNotePath = (folder: string, { node, component }: HaltTarget): string =>
+  join(folder, `${node}-${component}.json`);
 
 /**
- * Does the work while the service is stopped, and starts it again whatever happens. A note on disk outlives this process:
- * `startHalted` does the rest. If the service does not start, rejects with `LeftStopped`, and the note stays.
+ * Runs `work` while the service is stopped, and always restarts the service. If this process is killed, a note on disk
+ * lets `startHalted` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
  */
 export async function whileHalted<T>(
-  of: HaltOf,
+  target: HaltTarget,
   service: StoppableService,
   ports: HaltPorts,
   signal: AbortSignal,
   work: () => Promise<T>,
 ): Promise<{ readonly value: T; readonly milliseconds: number }> {
   signal.throwIfAborted();
-  const note = await writeNote(of, ports);
+  const note = await writeNote(target, ports);
   const since = performance.now();
   const stopped = async () => {
     await service.stop({ ...ports.service, signal });
@@ -82,14 +83,19 @@ export async function whileHalted<T>(
     return { value: await work() };
   };
   const result = await stopped().catch((error: unknown) => ({ error }));
-  const done = of.component === GATE ? 'the restore itself is done' : 'this run seals no set';
-  await startAgain(note, service, ports, 'error' in result ? `before that: ${getErrorMessage(result.error)}` : done);
+  const done = target.component === GATE ? 'the restore itself is done' : 'this run seals no set';
+  await restartService(
+    note,
+    service,
+    ports,
+    'error' in result ? `before that: ${getErrorMessage(result.error)}` : done,
+  );
   if ('error' in result) throw result.error;
   return { value: result.value, milliseconds: performance.now() - since };
 }
 
-/** What became of a service that an earlier process had left stopped. */
-export interface HaltEnd {
+/** The result of restarting a service that an earlier process left stopped. */
+export interface RestartResult {
   readonly node: string;
   readonly component: string;
   readonly at: string;
@@ -97,68 +103,71 @@ export interface HaltEnd {
   readonly error?: LedgerholdError;
 }
 
-/** The config does not say any more how the service starts. */
+/** A service is still stopped, but the command that starts it was removed from the config. */
 export const HaltForgotten = defineError('HaltForgotten', 'usage', (node: string, at: string, file: string) => [
-  `${node} was stopped for a backup, or its gate closed for a restore, at ${at}, and the config does not say any more how to undo that`,
+  `${node} was stopped for a backup, or its gate closed for a restore, at ${at}, and the config no longer says how to undo that`,
   `Start ${node} yourself, or open its gate; then remove ${file}.`,
 ]);
 
 /**
- * Starts the services that processes had stopped before they were killed. Call it first in whatever runs or checks backups.
- * `onStart` is called before each start, which may take minutes.
+ * Restarts the services that killed processes left stopped. Call it before running or checking backups. `onStart` is
+ * called before each start, which may take minutes.
  */
 export async function startHalted(
   ports: HaltPorts,
-  serviceOf: (note: HaltNote) => StoppableService | undefined,
+  findService: (note: HaltNote) => StoppableService | undefined,
   onStart: (note: HaltNote) => void = () => {},
-): Promise<HaltEnd[]> {
+): Promise<RestartResult[]> {
   const names = await readdir(ports.folder).catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return [];
     throw error;
   });
-  const ends: HaltEnd[] = [];
+  const results: RestartResult[] = [];
   for (const name of names.filter((each) => each.endsWith('.json'))) {
     const note = await readNote(join(ports.folder, name));
     if (note === undefined || (note.holder !== null && !isLocalHolderDead(note.holder))) continue;
     const { node, component, at } = note;
-    const service = serviceOf(note);
+    const service = findService(note);
     if (service !== undefined) onStart(note);
     const error =
       service === undefined
         ? new HaltForgotten(node, at, join(ports.folder, name))
-        : await startAgain(note, service, ports).then(() => undefined, ourError);
-    ends.push({ node, component, at, ...(error !== undefined && { error }) });
+        : await restartService(note, service, ports).then(() => undefined, requireLedgerholdError);
+    results.push({ node, component, at, ...(error !== undefined && { error }) });
   }
-  return ends;
+  return results;
 }
 
-function ourError(error: unknown): LedgerholdError {
+function requireLedgerholdError(error: unknown): LedgerholdError {
   if (error instanceof LedgerholdError) return error;
   throw error;
 }
 
 /**
- * Rejects with `LeftStopped` if the service does not start. Then the note stays, and any process may try again. `after`: what
- * the caller will not learn otherwise.
+ * Starts the service and removes its note. If the start fails, rejects with `LeftStopped` and keeps the note, so that
+ * any process may retry. `detail` is added to that message, for what the error would otherwise hide.
  */
-async function startAgain(
+async function restartService(
   note: HaltNote,
   service: StoppableService,
   { folder, service: ports }: HaltPorts,
-  after?: string,
+  detail?: string,
 ): Promise<void> {
-  const file = fileOf(folder, note);
+  const file = getNotePath(folder, note);
   try {
     await service.start(ports);
   } catch (error) {
-    await writeDurably(`${file}.${process.pid}`, noteText({ ...note, holder: null }));
+    await writeDurably(`${file}.${process.pid}`, serializeNote({ ...note, holder: null }));
     await rename(`${file}.${process.pid}`, file);
-    throw leftAs(note, [ourError(error).message, after].filter((part) => part !== undefined).join('; '));
+    throw createNotUndoneError(
+      note,
+      [requireLedgerholdError(error).message, detail].filter((part) => part !== undefined).join('; '),
+    );
   }
   await rm(file, { force: true });
 }
 
-/** Undefined if it is gone, or is no note. */
+/** Undefined if the file is missing or empty. */
 async function readNote(file: string): Promise<HaltNote | undefined> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     if (getErrorCode(error) === 'ENOENT') return '';
@@ -167,28 +176,33 @@ async function readNote(file: string): Promise<HaltNote | undefined> {
   return text === '' ? undefined : HaltNote.parse(JSON.parse(text));
 }
 
-const noteText = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
+const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
 
-/** Durable before the service stops. Rejects with `HaltedElsewhere` or `LeftStopped` if there is a note already. */
-async function writeNote(of: HaltOf, { folder, clock }: HaltPorts): Promise<HaltNote> {
-  const file = fileOf(folder, of);
+/**
+ * Writes the note durably, so that it survives a crash after the service stops. Rejects with `HaltedElsewhere` or
+ * `LeftStopped` if a note exists already.
+ */
+async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
+  const file = getNotePath(folder, target);
   const at = Instant.parse(clock.now().toISOString());
   const note: HaltNote = {
     format: 'ledgerhold/halt/1',
-    node: of.node,
-    component: of.component,
+    node: target.node,
+    component: target.component,
     at,
     holder: createHolderId(),
   };
   const unfinished = `${file}.${process.pid}`;
   await translateDiskErrors(folder, mkdir(folder, { recursive: true }));
   try {
-    await translateDiskErrors(folder, writeDurably(unfinished, noteText(note)));
-    // Unlike a renaming, a link never replaces another run's note.
+    await translateDiskErrors(folder, writeDurably(unfinished, serializeNote(note)));
+    // Unlike a rename, a link never replaces another run's note.
     await link(unfinished, file).catch(async (error: unknown) => {
       if (getErrorCode(error) !== 'EEXIST') throw error;
       const other = await readNote(file);
-      throw other?.holder === null ? leftAs(other) : new HaltedElsewhere(of.node, other?.at ?? 'an unknown time', file);
+      throw other?.holder === null
+        ? createNotUndoneError(other)
+        : new HaltedElsewhere(target.node, other?.at ?? 'an unknown time', file);
     });
     await translateDiskErrors(folder, syncFolder(folder));
   } finally {

@@ -13,31 +13,34 @@ import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { type CapturePorts, type Form, storedAs, type TakenOrder } from './database-capture.ts';
+import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
 
-type StoredPiece = ChunkList['pieces'][number];
+type StoredChunk = ChunkList['pieces'][number];
 
-/** Pieces of the node's newest set that can be used again, by what they were made of. */
-export type EarlierPieces = ReadonlyMap<string, StoredPiece>;
+/** Chunks of the node's newest set that can be reused, keyed by the `same` value that identifies their input. */
+export type ReusableChunks = ReadonlyMap<string, StoredChunk>;
 
-/** `recipients`: only for the same ones a piece is of use. */
+/**
+ * Reads the chunks that a new set can reuse. They must be encrypted to the same `recipients`, and still be in the
+ * vault.
+ */
 export async function earlierPieces(
   vault: Vault,
-  { node, component }: Pick<TakenOrder, 'node' | 'component'>,
+  { node, component }: Pick<StorageOrder, 'node' | 'component'>,
   recipients: Sha256,
-): Promise<EarlierPieces> {
-  const list = await newestList(vault, node, component);
+): Promise<ReusableChunks> {
+  const list = await readNewestChunkList(vault, node, component);
   if (list?.recipients !== recipients) return new Map();
   const sizes = new Map<string, number>();
   for await (const { key, size } of vault.list(getChunksPrefix(node))) sizes.set(key, size);
-  const isThere = ({ key, size }: StoredPiece) => sizes.get(key) === size;
+  const isStored = ({ key, size }: StoredChunk) => sizes.get(key) === size;
   return new Map(
-    list.pieces.flatMap((piece) => (piece.same !== undefined && isThere(piece) ? [[piece.same, piece]] : [])),
+    list.pieces.flatMap((chunk) => (chunk.same !== undefined && isStored(chunk) ? [[chunk.same, chunk]] : [])),
   );
 }
 
-/** Undefined if the newest set with the component has expired, or was not stored in pieces. */
-async function newestList(vault: Vault, node: string, component: string): Promise<ChunkList | undefined> {
+/** Reads the chunk list of the newest set with this component. Undefined if that set has expired or has no chunks. */
+async function readNewestChunkList(vault: Vault, node: string, component: string): Promise<ChunkList | undefined> {
   for await (const { value } of readManifestsNewestFirst(vault, node)) {
     const [artifact] = value.components.find((each) => each.component === component)?.artifacts ?? [];
     if (artifact === undefined) continue;
@@ -52,34 +55,34 @@ async function newestList(vault: Vault, node: string, component: string): Promis
   return undefined;
 }
 
-interface PiecesForm extends Form {
-  readonly earlier: EarlierPieces;
+interface ChunkOptions extends ArtifactFormat {
+  readonly earlier: ReusableChunks;
   readonly recipients: Sha256;
-  /** Called with the number of bytes so far, with those of earlier pieces. */
+  /** Called with the number of bytes so far, including those of reused chunks. */
   readonly onBytes?: (bytes: number) => void;
-  /** Called when all pieces are stored. */
+  /** Called when all chunks are stored. */
   readonly onStored?: (size: ChunkSizes) => void;
 }
 
-/** One piece is read while the disk still writes the last one. More would take memory, and no less time. */
-const AT_ONCE = 2;
+/** One chunk is read while the disk still writes the previous one. More would use memory without saving time. */
+const CHUNK_CONCURRENCY = 2;
 
-/** Stores an artifact in pieces, and uses earlier ones again. See `src/core/sets/chunks.ts`. */
+/** Stores an artifact in chunks, and reuses those of an earlier set. See `src/core/sets/chunks.ts`. */
 export async function storePieces(
   ports: CapturePorts,
-  order: TakenOrder,
-  pieces: Iterable<ArtifactChunk>,
-  { earlier, recipients, onBytes, onStored, ...form }: PiecesForm,
+  order: StorageOrder,
+  chunks: Iterable<ArtifactChunk>,
+  { earlier, recipients, onBytes, onStored, ...form }: ChunkOptions,
 ): Promise<Artifact> {
   let read = 0;
   let bytesAdded = 0;
-  const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredPiece> => {
+  const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredChunk> => {
     const known = same === undefined ? undefined : earlier.get(same);
     if (known !== undefined) {
       read += known.plain.size;
       return known;
     }
-    const { name, options } = storedAs(ports, order, { ...form, signal });
+    const { name, options } = getStoreOptions(ports, order, { ...form, signal });
     const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
     let before = 0;
     const count = (now: number) => {
@@ -87,12 +90,12 @@ export async function storePieces(
       before = now;
       onBytes?.(read);
     };
-    const piece = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: count });
-    bytesAdded += piece.size;
-    return { ...piece, ...(same !== undefined && { same }) };
+    const chunk = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: count });
+    bytesAdded += chunk.size;
+    return { ...chunk, ...(same !== undefined && { same }) };
   };
-  const stored = await withoutNewSpaceGrowth(() => allOrNone([...pieces], store, form.signal));
-  onStored?.({ bytesStored: stored.reduce((sum, piece) => sum + piece.size, 0), bytesAdded });
+  const stored = await withoutNewSpaceGrowth(() => mapOrAbortAll([...chunks], store, form.signal));
+  onStored?.({ bytesStored: stored.reduce((sum, chunk) => sum + chunk.size, 0), bytesAdded });
   const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
   const key = `${order.prefix}${order.component}${form.name}${CHUNK_LIST_SUFFIX}`;
   if (!(await ports.vault.putOnce(key, list))) throw new KeyTaken(key);
@@ -100,8 +103,11 @@ export async function storePieces(
   return { ...written, content: form.content, encodings: [], plain: { size: read } };
 }
 
-/** Ends all others before it rejects: then a service is started, and writes into the files. */
-async function allOrNone<T, R>(
+/**
+ * Maps items concurrently. After a failure, aborts and awaits the other jobs before it rejects, because the caller then
+ * restarts a service that writes to the files being read.
+ */
+async function mapOrAbortAll<T, R>(
   items: readonly T[],
   work: (item: T, index: number, signal: AbortSignal) => Promise<R>,
   signal: AbortSignal = AbortSignal.any([]),
@@ -117,7 +123,7 @@ async function allOrNone<T, R>(
         running.add(job);
         return job.finally(() => running.delete(job));
       },
-      AT_ONCE,
+      CHUNK_CONCURRENCY,
     );
   } catch (error) {
     failed.abort(error);

@@ -9,16 +9,16 @@ export const WrongDatabase = defineCaptureFailure('WrongDatabase', 'violation');
 export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violation');
 
 /**
- * Reads the positions of a database. Rejects if it is surely not the component's database. `registered` is compared for the
- * roles that have an identity in the protocol.
+ * Creates a function that reads a database's positions, and rejects if the database cannot be the component's. For
+ * roles that have an identity in the protocol, that identity must equal `registered`.
  */
 export function positionsOf(
   protocol: Protocol,
   { component, role }: { readonly component: string; readonly role: string },
   registered: string | undefined,
 ): ReadPositions {
-  return async (ask) => {
-    const reading = protocol.positions.read(role, await ask(protocol.positions.queries));
+  return async (query) => {
+    const reading = protocol.positions.read(role, await query(protocol.positions.queries));
     if (reading.status === 'refused') {
       const remedy = 'Name the database that the node really uses: its own settings say which one that is.';
       throw new WrongDatabase(`the database of ${component} is not that of a ${role}: ${reading.reason}`, remedy);

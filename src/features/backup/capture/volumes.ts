@@ -11,14 +11,14 @@ import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { beginVolumeSnapshot } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume } from '../../../protocols/volumes.ts';
 import type { Watch } from './captures.ts';
-import { type CapturePorts, storeCapture, type TakenOrder } from './database-capture.ts';
+import { type CapturePorts, type StorageOrder, storeCapture } from './database-capture.ts';
 import type { QuietReading } from './quiesce.ts';
 
-/** Most seconds that the writers stay stopped until the storage has a volume's moment. */
-const CUT_SECONDS = 300;
+/** The longest time that the writers stay stopped while the storage takes a point-in-time snapshot of a volume. */
+const SNAPSHOT_TIMEOUT_SECONDS = 300;
 
-/** Asks for the snapshot of a volume in Kubernetes. Rejects with `KubectlFailed`. */
-export async function beginClaim(
+/** Requests a snapshot of a volume in Kubernetes. Rejects with `KubectlFailed`. */
+export async function startClaimSnapshot(
   volume: ClaimedVolume,
   { attempt, environment, signal, onBegun }: VolumeSnapshotContext,
 ): ReturnType<typeof beginVolumeSnapshot> {
@@ -37,28 +37,28 @@ export async function beginClaim(
  */
 export async function cutClaims(
   volumes: ReadonlyMap<string, ClaimedVolume>,
-  cutting: VolumeSnapshotContext,
+  snapshotContext: VolumeSnapshotContext,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
-  const begun = new Map<string, Awaited<ReturnType<typeof beginClaim>>>();
-  const placeOf = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
+  const begun = new Map<string, Awaited<ReturnType<typeof startClaimSnapshot>>>();
+  const getClaimKey = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
   for (const volume of volumes.values()) {
-    if (begun.has(placeOf(volume))) continue;
-    begun.set(placeOf(volume), await beginClaim(volume, cutting));
+    if (begun.has(getClaimKey(volume))) continue;
+    begun.set(getClaimKey(volume), await startClaimSnapshot(volume, snapshotContext));
   }
-  for (const snapshot of begun.values()) await snapshot.waitUntilTaken(CUT_SECONDS);
+  for (const snapshot of begun.values()) await snapshot.waitUntilTaken(SNAPSHOT_TIMEOUT_SECONDS);
   return new Map(
     [...volumes].flatMap(([component, volume]) => {
-      const snapshot = begun.get(placeOf(volume));
+      const snapshot = begun.get(getClaimKey(volume));
       return snapshot === undefined ? [] : [[component, snapshot] as const];
     }),
   );
 }
 
-/** Waits for a volume's snapshot, and stores the file that brings the volume back, with the positions of its database. */
+/** Waits for a volume's snapshot, then stores the file that restores the volume, with the positions of its database. */
 export async function storeVolume(
   snapshot: PendingSnapshot,
   { at, reading, serverVersion, notes }: QuietReading,
-  order: TakenOrder,
+  order: StorageOrder,
   ports: CapturePorts,
   { signal, progress }: Watch,
 ): Promise<Captured> {
@@ -66,7 +66,7 @@ export async function storeVolume(
   const form = { name: '.json', content: snapshot.content, signal };
   return {
     startedAt: at,
-    artifacts: [await storeCapture(ports, order, once(file.bytes), form)],
+    artifacts: [await storeCapture(ports, order, toByteStream(file.bytes), form)],
     reading,
     endedAt: Instant.parse(ports.clock.now().toISOString()),
     versions: { server: extractVersion(serverVersion) },
@@ -74,8 +74,8 @@ export async function storeVolume(
   };
 }
 
-/** Rejects with `VolumeNotWhole` if a server that starts from a snapshot of its volume would lack something. */
-export async function checkWhole(
+/** Rejects with `VolumeNotWhole` if a server started from a snapshot of its volume could lose data. */
+export async function assertCrashSafe(
   component: string,
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
@@ -93,13 +93,13 @@ export async function checkWhole(
     }
     const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
     if ((await queryValue(session, elsewhere)) !== '0') {
-      throw new VolumeNotWhole(component, 'its server has tablespaces, which lie outside of its data folder');
+      throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
     }
   } finally {
     await session.close();
   }
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
 }

@@ -16,7 +16,7 @@ export interface RunWarnings {
   readonly replaced: Replacement | undefined;
 }
 
-/** What a person must know of a sealed run. Read from the vault, so it is the same for a run on AWS. */
+/** Reads the warnings of a sealed run from the vault, so they are the same for local runs and runs on AWS. */
 export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Promise<RunWarnings> {
   const { backlog, replaced: blocks } = await readObservations(vault, manifest);
   const replaced = blocks && toReplacement(manifest, blocks);
@@ -31,12 +31,12 @@ export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Pr
   return { warnings, backlog, replaced };
 }
 
-/** Longer than any usual block period. */
+/** A chain without new blocks for this long gets a warning. Longer than any usual block period. */
 const STANDSTILL_MS = 3_600_000;
 
 /**
- * Nodes that all stand still at one block, such as a single one, look like an idle chain. QBFT and IBFT are idle only
- * if their genesis delays empty blocks, so this is a warning and no failure.
+ * Warns if a QBFT or IBFT chain has stopped growing. When all configured nodes are stuck at one block, the chain only
+ * looks idle. These protocols can really be idle if their genesis delays empty blocks, so the run does not fail.
  */
 async function describeStandstill(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
   if (manifest.records.length > 0) return [];
@@ -51,7 +51,7 @@ async function describeStandstill(vault: Vault, manifest: ChainManifest, evidenc
   ];
 }
 
-/** The validators that `agreement` allows to do without. */
+/** Describes each validator that did not agree on the end block, which the `agreement` setting tolerated. */
 export const describeOutvoted = ({ answers, end }: Evidence): string[] =>
   answers
     .filter(({ outcome }) => outcome !== 'agrees')

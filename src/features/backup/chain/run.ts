@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { type BlockRange, ChainManifest, ChainRun, hasReachedFileLimit } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
@@ -12,7 +13,7 @@ import { openVaultSigner } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { withSealCheck } from '../../verify/genesis.ts';
 import { type BackupRequest, slotRunning, workflowDefinition } from '../run-backup.ts';
-import { type ChainProgress, createChainRuntime } from '../runtime/chain.ts';
+import { type ChainProgress, type ChainState, createChainRuntime } from '../runtime/chain.ts';
 import { refuseTwin } from '../slot-twins.ts';
 import { chainSourceOf } from './source.ts';
 
@@ -21,7 +22,7 @@ export interface ChainWorld {
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
   readonly onNews: (news: ChainProgress) => void;
-  /** Called with the number of blocks read from a file. */
+  /** Called with the number of blocks of a file that were read so far. */
   readonly onBlocks: (range: BlockRange, count: number) => void;
 }
 
@@ -30,11 +31,13 @@ export interface ChainResult {
   readonly outcome: 'sealed' | 'already-sealed';
   readonly manifest: Document<ChainManifest>;
   readonly vault: Vault;
-  /** How many blocks are left after a run that reached its limit; else 0. Undefined: unknown. */
+  /** The number of blocks that remain if the run reached its file limit, otherwise 0. Undefined if unknown. */
   readonly left: number | undefined;
 }
 
-/** Runs the chain workflow once in this process. Rejects with the error that ended it; then the history has not changed. */
+/**
+ * Runs the chain workflow once in this process. Rejects with the error that ended it; the history is then unchanged.
+ */
 export async function runChain(
   loaded: LoadedConfig,
   node: EthereumNode,
@@ -59,17 +62,32 @@ export async function runChain(
     blocksPerFile: () => node.blocksPerFile,
   };
   const workflow = createChainRuntime(await workflowDefinition('chain'), ports, onNews);
-  const { claimChainSlot, sealChain } = await workflow(run, { executionId: createHolderId(), signal });
-  if (claimChainSlot.outcome === 'running') throw slotRunning(slot, claimChainSlot.fence);
-  const seq = sealChain?.seq ?? claimChainSlot.seq;
-  const manifest = await readDocument(vault, getChainManifestKey(node.name, seq), ChainManifest);
-  if (manifest === undefined) throw new Error(`manifest ${seq} of ${node.name} was sealed, but is missing`);
-  const left = await blocksLeft(manifest.value, source, signal);
-  return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault, left };
+  const output = await workflow(run, { executionId: createHolderId(), signal });
+  const result = await readChainResult(vault, run, output);
+  return { ...result, left: await countRemainingBlocks(result.manifest.value, source, signal) };
 }
 
-/** Undefined if the node does not answer: the run is sealed in any case. */
-async function blocksLeft(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
+/** The fields of the chain workflow's output that identify the manifest. */
+export const ChainWorkflowOutput = z.object({
+  claimChainSlot: z.object({ outcome: z.enum(['taken', 'sealed', 'running']), fence: z.int(), seq: z.int() }),
+  sealChain: z.object({ seq: z.int() }).optional(),
+});
+
+/** Reads the manifest that a finished workflow names. Rejects with `SlotRunning`. */
+export async function readChainResult(
+  vault: Vault,
+  { node, slot }: ChainRun,
+  { claimChainSlot, sealChain }: ChainState | z.infer<typeof ChainWorkflowOutput>,
+): Promise<Omit<ChainResult, 'left'>> {
+  if (claimChainSlot.outcome === 'running') throw slotRunning(slot, claimChainSlot.fence);
+  const seq = sealChain?.seq ?? claimChainSlot.seq;
+  const manifest = await readDocument(vault, getChainManifestKey(node, seq), ChainManifest);
+  if (manifest === undefined) throw new Error(`manifest ${seq} of ${node} was sealed, but is missing`);
+  return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault };
+}
+
+/** Returns undefined if the node does not answer, because the run is sealed and must not fail any more. */
+async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
   if (!hasReachedFileLimit(manifest)) return 0;
   try {
     return Math.max(0, (await source.height(signal)) - (manifest.head?.number ?? -1));

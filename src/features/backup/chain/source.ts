@@ -1,6 +1,6 @@
-import type { CliContext } from '../../../cli/command.ts';
 import type { EthereumNode, RpcNode } from '../../../config/nodes.ts';
 import { readSecret } from '../../../config/secrets.ts';
+import type { Clock } from '../../../core/ports.ts';
 import { type RpcAddress, readAuth } from '../../../protocols/ethereum/nodes/address.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import {
@@ -11,26 +11,26 @@ import {
 import type { Secret } from '../../../protocols/values.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 
-/** Opens a chain of the config. Makes no calls. Rejects with `SecretMissing`. */
+/** Opens a chain of the config as a source of blocks, without calling its nodes. Rejects with `SecretMissing`. */
 export async function chainSourceOf(
   loaded: LoadedConfig,
   node: EthereumNode,
-  { clock, warn }: Pick<CliContext, 'clock' | 'warn'>,
+  { clock, warn }: { readonly clock: Clock; readonly warn: (line: string) => void },
 ): Promise<ChainSource> {
-  return openChainSource(await addressesOf(loaded, node), clock, warn);
+  return openChainSource(await readChainAddresses(loaded, node), clock, warn);
 }
 
-/** Opens the chain's nodes one by one. */
-export const chainNodesOf = async (loaded: LoadedConfig, node: EthereumNode, warn: CliContext['warn']) =>
-  openChainNodes(await addressesOf(loaded, node), warn);
+/** Opens a separate client for the chain's monitor and for each validator. */
+export const chainNodesOf = async (loaded: LoadedConfig, node: EthereumNode, warn: (line: string) => void) =>
+  openChainNodes(await readChainAddresses(loaded, node), warn);
 
-async function addressesOf(loaded: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
+async function readChainAddresses(loaded: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
   const monitor = await readAddress(loaded, 'the monitor', node.monitor);
   const validators = await Promise.all(node.validators.map((each) => readAddress(loaded, each.name, each)));
   return { ...node, monitor, validators };
 }
 
-/** Rejects with `SecretMissing`. */
+/** Resolves the secrets in the RPC address of a node. Rejects with `SecretMissing`. */
 export async function readAddress(
   { secrets }: LoadedConfig,
   name: string,

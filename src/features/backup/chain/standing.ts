@@ -10,27 +10,27 @@ import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { newestLeases, readDrills, type Standing } from '../standing.ts';
+import { readDrills, readNewestLeases, type Standing } from '../standing.ts';
 
 /** The state of a chain's backup, read from the vault. */
 export interface ChainStanding extends Pick<Standing, 'drill' | 'laterDrill'> {
   readonly node: string;
-  /** The newest manifest of its history. */
+  /** The newest manifest of the chain's history. */
   readonly last: Document<ChainManifest> | undefined;
   readonly files: number;
-  /** Stored size of the files. */
+  /** The stored size of the canonical files. */
   readonly bytes: number;
   readonly orphaned: number;
-  /** Blocks that the newest run has left out. */
+  /** Blocks that existed during the newest run, but that it did not export. */
   readonly backlog: Backlog | undefined;
   /** The time up to which the history has every block. */
   readonly recoveryPoint: string | undefined;
-  /** Oldest first. */
+  /** Backed-up final blocks that the chain later replaced, oldest first. */
   readonly replaced: readonly Replacement[];
   readonly running: readonly Lease[];
   /** The newest attempt, if it failed after the newest manifest. */
   readonly failed: Lease | undefined;
-  /** The newest failed attempt since then, also while another one runs. */
+  /** The newest attempt that failed after the newest manifest, even if a later attempt is running. */
   readonly lastFailure: Lease | undefined;
   /** Documents that could not be read. */
   readonly damaged: readonly Finding[];
@@ -38,12 +38,14 @@ export interface ChainStanding extends Pick<Standing, 'drill' | 'laterDrill'> {
 
 export async function chainStandingOf(vault: Vault, node: string, now: Date): Promise<ChainStanding> {
   const damaged: Finding[] = [];
-  const { entries, head, reorganisations } = await historyOr(vault, node, damaged);
-  const orDamaged = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
-  const backlog = head && (await orDamaged(() => readObservations(vault, head.value)))?.backlog;
-  const replaced = await mapConcurrent(reorganisations, (each) => orDamaged(() => readReplacement(vault, each)));
+  const { entries, head, reorganisations } = await readHistoryOrAddFinding(vault, node, damaged);
+  const readOrRecordDamage = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
+  const backlog = head && (await readOrRecordDamage(() => readObservations(vault, head.value)))?.backlog;
+  const replaced = await mapConcurrent(reorganisations, (each) =>
+    readOrRecordDamage(() => readReplacement(vault, each)),
+  );
   const files = getCanonicalRecords({ entries });
-  const leases = await newestLeases(vault, node, damaged);
+  const leases = await readNewestLeases(vault, node, damaged);
   const [newest] = leases;
   const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
   return {
@@ -63,7 +65,7 @@ export async function chainStandingOf(vault: Vault, node: string, now: Date): Pr
   };
 }
 
-async function historyOr(vault: Vault, node: string, damaged: Finding[]): Promise<History> {
+async function readHistoryOrAddFinding(vault: Vault, node: string, damaged: Finding[]): Promise<History> {
   try {
     return await readHistory(vault, node);
   } catch (error) {

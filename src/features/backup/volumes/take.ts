@@ -6,13 +6,13 @@ import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { fetchVolumeClaim } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { beginClaim, checkWhole, cutClaims } from '../capture/volumes.ts';
+import { assertCrashSafe, cutClaims, startClaimSnapshot } from '../capture/volumes.ts';
 
-/** Loads the client of EC2 only where a volume is there. */
+/** Opens the EBS client. The AWS SDK is loaded only when a config has an EBS volume. */
 export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).openEbs();
 
 /** Rejects if no snapshot of the volume can be taken. */
-export const lookAtVolume = async (
+export const inspectVolume = async (
   volume: Volume,
   { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<unknown> =>
@@ -20,21 +20,21 @@ export const lookAtVolume = async (
     ? (await openEbs()).look(volume)
     : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
 
-/** Rejects if no snapshot of a database's volume can be taken, or if a server that starts from it would lack something. */
+/** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
 export async function checkVolume(
   component: string,
   source: PostgresSource,
   volume: Volume,
   options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<void> {
-  await lookAtVolume(volume, options);
-  await checkWhole(component, source, options);
+  await inspectVolume(volume, options);
+  await assertCrashSafe(component, source, options);
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */
-export async function cutVolumes(
+export async function snapshotVolumes(
   volumes: ReadonlyMap<string, Volume>,
-  cutting: VolumeSnapshotContext,
+  context: VolumeSnapshotContext,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const claimed = new Map<string, ClaimedVolume>();
   const onEc2 = new Map<string, ConfiguredEbs>();
@@ -43,35 +43,37 @@ export async function cutVolumes(
     else claimed.set(component, volume);
   }
   return new Map([
-    ...(onEc2.size === 0 ? [] : await (await openEbs()).cut(onEc2, cutting)),
-    ...(await cutClaims(claimed, cutting)),
+    ...(onEc2.size === 0 ? [] : await (await openEbs()).cut(onEc2, context)),
+    ...(await cutClaims(claimed, context)),
   ]);
 }
 
 /** Takes a snapshot of a volume, and waits until it is ready. */
-export async function takeVolume(
+export async function snapshotVolume(
   volume: Volume,
-  cutting: VolumeSnapshotContext,
-  tell: (line: string) => void,
+  context: VolumeSnapshotContext,
+  onProgress: (line: string) => void,
 ): Promise<VolumeFile & Pick<PendingSnapshot, 'content'>> {
   const begun =
-    'ebs' in volume ? (await cutVolumes(new Map([['', volume]]), cutting)).get('') : await beginClaim(volume, cutting);
+    'ebs' in volume
+      ? (await snapshotVolumes(new Map([['', volume]]), context)).get('')
+      : await startClaimSnapshot(volume, context);
   if (begun === undefined) throw new TypeError('one volume has one snapshot');
-  return { ...(await begun.waitUntilReady(undefined, tell)), content: begun.content };
+  return { ...(await begun.waitUntilReady(undefined, onProgress)), content: begun.content };
 }
 
 /**
- * Deletes the snapshots of a run that has failed. Resolves to a line for each that stays. Some errors come after the set was
- * sealed: then all stay.
+ * Deletes the volume snapshots of a failed run, and resolves to a warning for each one that remains. Keeps all of them
+ * if the run sealed its set before it failed.
  */
-export async function removeTaken(
+export async function removeFailedRunSnapshots(
   taken: readonly PendingSnapshot[],
   { vault, node, since }: { readonly vault: Vault; readonly node: string; readonly since: Date },
 ): Promise<string[]> {
   if (taken.length === 0) return [];
-  const left: string[] = [];
-  const stays = (id: string, error: unknown) =>
-    left.push(
+  const warnings: string[] = [];
+  const warnNotDeleted = (id: string, error: unknown) =>
+    warnings.push(
       `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
     );
   try {
@@ -80,11 +82,11 @@ export async function removeTaken(
       if (taken.some(({ id }) => Object.values(value.facts).includes(id))) return [];
     }
   } catch (error) {
-    for (const { id } of taken) stays(id, error);
-    return left;
+    for (const { id } of taken) warnNotDeleted(id, error);
+    return warnings;
   }
   for (const snapshot of taken) {
-    await snapshot.remove().catch((error: unknown) => stays(snapshot.id, error));
+    await snapshot.remove().catch((error: unknown) => warnNotDeleted(snapshot.id, error));
   }
-  return left;
+  return warnings;
 }

@@ -1,17 +1,18 @@
 import { expect, test } from '@jest/globals';
-import type { CliContext } from '../../../src/cli/command.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { holding } from '../../../src/features/backup/holding.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { createTestContext } from '../../support/context.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 const set = { node: 'validator-1', seq: 7 };
 
 function world(vault: Vault = new MemoryVault()) {
-  const warnings: string[] = [];
-  const shell = { clock: { now: () => now }, warn: (line: string) => void warnings.push(line) };
-  const use = <T>(work: () => Promise<T>) => holding(shell as unknown as CliContext, vault, set, 'drill', work);
+  const warnings: ProgressEvent[] = [];
+  const ctx = createTestContext({ cwd: '.', clock: { now: () => now }, events: warnings });
+  const use = <T>(work: () => Promise<T>) => holding(ctx, vault, set, 'drill', work);
   return { vault, warnings, use, held: async () => [...(await readActiveHolds(vault, set.node, now)).keys()] };
 }
 
@@ -28,5 +29,5 @@ test('where nothing can be written the work is done, and it is said', async () =
   vault.putOnce = async () => Promise.reject(new VaultUnavailable('403', ''));
   const { use, warnings } = world(vault);
   expect(await use(async () => 'done')).toBe('done');
-  expect(warnings).toEqual([expect.stringContaining('validator-1/7')]);
+  expect(warnings).toEqual([{ type: 'warning', message: expect.stringContaining('validator-1/7') }]);
 });

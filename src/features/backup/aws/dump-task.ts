@@ -1,0 +1,183 @@
+import { setTimeout } from 'node:timers/promises';
+import { openKmsEncryption, openS3Vault } from '../../../aws/open.ts';
+import { readSecretValue } from '../../../aws/read-secret.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { LockPolicy } from '../../../core/object-lock.ts';
+import type { Clock, Encryption } from '../../../core/ports.ts';
+import { assertBackupAllowed, buildBackupGuard } from '../../../core/restore/backup-guard.ts';
+import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../../core/sets/dump-task.ts';
+import { LEASE_SECONDS, StaleFence } from '../../../core/sets/slot.ts';
+import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
+import { describeSource } from '../../../io/postgres/connection.ts';
+import { getProtocol } from '../../../protocols/step-protocols.ts';
+import { getRunPrefix } from '../../../vault/layout.ts';
+import { assertHeld, type LeasePorts } from '../../../vault/leases.ts';
+import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { putResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
+import type { Environment } from '../../shared/context.ts';
+import { Interrupted } from '../../shared/interrupted.ts';
+import type { Watch } from '../capture/captures.ts';
+import { takeDatabase } from '../capture/database-capture.ts';
+
+export type DumpTaskResult = { readonly status: 'captured' } | { readonly status: 'failed'; readonly error: unknown };
+
+/** What the dump task needs from its process. */
+export interface DumpTaskDeps {
+  readonly env: Environment;
+  readonly clock: Clock;
+  /** Aborts with `Interrupted` when the task must end. */
+  readonly signal: AbortSignal;
+  /** Writes a line to the log. The line must not contain secrets. */
+  log(line: Readonly<Record<string, unknown>>): void;
+}
+
+interface Task extends LeasePorts {
+  readonly order: DumpOrder;
+  readonly encryption: Encryption;
+  readonly env: Environment;
+}
+
+/** Variables that `pg_dump` must not inherit. */
+const PRIVATE_VARIABLES = /^(AWS_|ECS_|LEDGERHOLD_|VAULT_|ENVELOPE_)/;
+
+/** Takes the dump that the environment describes, and writes the result into the vault. Never rejects. */
+export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Promise<DumpTaskResult> {
+  try {
+    const task = parseTask(env, clock);
+    const { node, slot, fence, component } = task.order;
+    log({ event: 'started', node, slot, fence, component });
+    await captureAndRecord(task, signal);
+    log({ event: 'captured', node, slot, fence, component });
+    return { status: 'captured' };
+  } catch (error) {
+    log({ event: 'failed', ...toSafeError(error) });
+    return { status: 'failed', error };
+  }
+}
+
+async function captureAndRecord(task: Task, signal: AbortSignal): Promise<void> {
+  const { order, vault, clock } = task;
+  await assertHeld(task, order);
+  await writeHeartbeat(vault, order, 1, clock.now(), 0);
+  try {
+    const captured = await withHeartbeat(task, signal, (watch) => dumpSource(task, watch));
+    // The lease is checked again, so that a superseded attempt stores no result.
+    await assertHeld(task, order);
+    await putResult(vault, order, { status: 'captured', captured });
+  } catch (error) {
+    if (!(error instanceof StaleFence)) await putResult(vault, order, { status: 'failed', ...toSafeError(error) });
+    throw error;
+  }
+}
+
+async function dumpSource(task: Task, { signal, progress }: Watch) {
+  const { node, slot, fence, component, protocol, source } = task.order;
+  const { urlSecretArn, participant, bytesPerSecond } = source;
+  const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
+  // Only this task can read the secret, so the workflow could not check this address.
+  const findAddress = (name: string) => (name === component ? describeSource({ url }) : undefined);
+  // The guard is built without manifests: the task may not read them, and they matter only for RDS.
+  assertBackupAllowed(node, buildBackupGuard(await readRestoreLog(task.vault, node)), findAddress);
+  const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
+  const order = { ...task.order, prefix: getRunPrefix(node, slot, fence) };
+  return takeDatabase(database, order, task, { signal, progress });
+}
+
+/** Runs `work` while writing heartbeats. Aborts it when the task is stopped, or when another attempt takes the slot. */
+async function withHeartbeat<T>(task: Task, stopSignal: AbortSignal, work: (watch: Watch) => Promise<T>): Promise<T> {
+  const leaseLost = new AbortController();
+  const finished = new AbortController();
+  const signal = AbortSignal.any([stopSignal, leaseLost.signal]);
+  let bytes = 0;
+  const heartbeats = writeHeartbeats(task, finished.signal, () => bytes).catch((error: unknown) =>
+    leaseLost.abort(error),
+  );
+  const progress = (now: { readonly bytes: number }) => {
+    bytes = now.bytes;
+  };
+  try {
+    return await work({ signal, progress });
+  } catch (error) {
+    // After an abort, any error is its consequence.
+    signal.throwIfAborted();
+    throw error;
+  } finally {
+    finished.abort();
+    await heartbeats;
+  }
+}
+
+/**
+ * Writes heartbeats until the signal aborts. Rejects with `StaleFence`, or if the vault is unreachable for longer than
+ * a lease lasts.
+ */
+async function writeHeartbeats(task: Task, finished: AbortSignal, bytes: () => number): Promise<void> {
+  const { order, vault, clock } = task;
+  let lastHeartbeatAt = clock.now().getTime();
+  for (let n = 2; ; ) {
+    await setTimeout(order.heartbeatSeconds * 1000, undefined, { signal: finished }).catch(() => {});
+    if (finished.aborted) return;
+    try {
+      await assertHeld(task, order);
+      await writeHeartbeat(vault, order, n, clock.now(), bytes());
+      lastHeartbeatAt = clock.now().getTime();
+      n += 1;
+    } catch (error) {
+      // An outage is tolerated until the lease expires, because no other attempt can take the slot before that.
+      const outageMs = clock.now().getTime() - lastHeartbeatAt;
+      if (!(error instanceof VaultUnavailable) || outageMs > LEASE_SECONDS * 1000) throw error;
+    }
+  }
+}
+
+function parseTask(env: Environment, clock: Clock): Task {
+  const requireVariable = (name: string): string => {
+    const value = env[name];
+    if (value !== undefined && value !== '') return value;
+    throw createUnusableError(`the environment variable ${name} is missing`);
+  };
+  const order = parseDumpOrder(requireVariable(ORDER_VARIABLE));
+  const vault: Vault = openS3Vault({
+    bucket: requireVariable('VAULT_BUCKET'),
+    prefix: requireVariable('VAULT_PREFIX'),
+    account: requireVariable('VAULT_ACCOUNT'),
+    lock: parseLockPolicy(requireVariable('VAULT_LOCK')),
+  });
+  const encryption = openKmsEncryption(requireVariable('ENVELOPE_KEY'));
+  const inherited = Object.fromEntries(Object.entries(env).filter(([name]) => !PRIVATE_VARIABLES.test(name)));
+  return { order, vault, encryption, clock, env: inherited, holderGone: () => false };
+}
+
+function parseLockPolicy(text: string): LockPolicy {
+  try {
+    return LockPolicy.parse(JSON.parse(text));
+  } catch (cause) {
+    throw createUnusableError('VAULT_LOCK is not valid in this version', { cause });
+  }
+}
+
+function parseDumpOrder(text: string): DumpOrder {
+  try {
+    return DumpOrder.parse(JSON.parse(text));
+  } catch (cause) {
+    throw createUnusableError(`${ORDER_VARIABLE} does not describe a dump`, { cause });
+  }
+}
+
+const createUnusableError = (why: string, options?: ErrorOptions): DumpOrderUnusable =>
+  new DumpOrderUnusable(
+    `this task cannot work: ${why}`,
+    'Deploy the stack again, and let the backup workflow start the task.',
+    options,
+  );
+
+/** Keeps only the name of an unknown error: its text may contain secrets. */
+function toSafeError(error: unknown): { readonly name: string; readonly message: string; readonly remedy: string } {
+  if (error instanceof Interrupted) {
+    const remedy = 'Find out in the ECS console who stopped the task. Then run the backup again.';
+    return { name: error.name, message: `the task was ${error.message}`, remedy };
+  }
+  if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
+  const name = error instanceof Error ? error.name : 'unknown';
+  return { name: 'Unexpected', message: `an error of class ${name}, a bug in ledgerhold`, remedy: 'Report it.' };
+}

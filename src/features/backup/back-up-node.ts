@@ -1,0 +1,43 @@
+import { isChainNode } from '../../config/order.ts';
+import { getPayloadNode } from '../../config/payloads.ts';
+import type { Slot } from '../../core/names.ts';
+import { toSlot } from '../../core/schedule.ts';
+import type { Reason } from '../../core/sets/manifest.ts';
+import { getNode } from '../shared/config.ts';
+import type { Context } from '../shared/context.ts';
+import { backUpChain, type ChainBackup } from './chain/backup.ts';
+import { backUpSetNode, type CaptureOptions, captureSet, type SetBackup, type SetBackupStatus } from './sets/backup.ts';
+
+export interface NodeBackupRequest extends CaptureOptions {
+  /** May be omitted if the config has only one node. */
+  readonly node?: string | undefined;
+  /** Default: the current time. */
+  readonly slot?: Slot | undefined;
+  readonly reason: Reason;
+}
+
+/** For a chain with private payloads, `status` covers both the blocks and the payloads. */
+export type NodeBackup = { readonly status: SetBackupStatus } & (
+  | { readonly kind: 'set'; readonly set: SetBackup }
+  | { readonly kind: 'chain'; readonly chain: ChainBackup; readonly payloads?: SetBackup }
+);
+
+/**
+ * Backs up one node now, on AWS if it is deployed there, and waits for the result. Does nothing if the slot is already
+ * sealed. Rejects with the error that ended the run, or with `SlotRunning` if another run holds the slot.
+ */
+export async function backUpNode(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
+  const run = { slot: request.slot ?? toSlot(ctx.clock.now()), reason: request.reason };
+  const node = getNode(ctx.config, request.node);
+  if (!isChainNode(node)) {
+    const set = await backUpSetNode(ctx, node, run, request);
+    return { kind: 'set', status: set.status, set };
+  }
+  const chain = await backUpChain(ctx, node, run);
+  const chainStatus = chain.outcome === 'sealed' ? 'SEALED' : 'ALREADY_SEALED';
+  const payloadNode = getPayloadNode(node);
+  if (payloadNode === undefined) return { kind: 'chain', status: chainStatus, chain };
+  const payloads = await captureSet(ctx, payloadNode, run, request);
+  const status = payloads.status === 'ALREADY_SEALED' ? chainStatus : payloads.status;
+  return { kind: 'chain', status, chain, payloads };
+}

@@ -1,0 +1,76 @@
+import { hostname } from 'node:os';
+import { getInitialSettings } from '../../../config/every.ts';
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import type { ChainSettings } from '../../../core/chain/settings.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { readSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
+import { claimVaultFormat } from '../../../vault/format.ts';
+import type { Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openVault, openWritableVault } from '../../shared/vaults.ts';
+
+/** A chain's current backup schedule. While it comes from the config, `version` is 0, and `at` and `by` are null. */
+export interface ChainSchedule extends ChainSettings {
+  readonly node: string;
+  readonly version: number;
+  /** When the schedule was last changed. */
+  readonly at: string | null;
+  /** Who last changed the schedule. */
+  readonly by: string | null;
+}
+
+export interface ChainSchedules {
+  /** The URL of the vault. */
+  readonly vault: string;
+  readonly nodes: readonly ChainSchedule[];
+}
+
+/** A setting that is omitted keeps its value. */
+export interface ChainScheduleRequest {
+  readonly node: string;
+  readonly enabled?: boolean | undefined;
+  readonly timesADay?: ChainSettings['timesADay'] | undefined;
+}
+
+export async function listChainSchedules({ config, path }: Context): Promise<ChainSchedules> {
+  const vault = await openVault(config.vault, path);
+  const nodes = await Promise.all(config.nodes.filter(isChainNode).map((node) => readChainSchedule(vault, node)));
+  return { vault: vault.url, nodes };
+}
+
+/**
+ * Stores a new version of a chain's schedule, which applies from the next slot on. Rejects with `UsageError` if the
+ * config has no such chain, or the request has no setting.
+ */
+export async function setChainSchedule(ctx: Context, request: ChainScheduleRequest): Promise<ChainSchedule> {
+  const { enabled, timesADay } = request;
+  const { network } = ctx.config;
+  const chains = ctx.config.nodes.filter(isChainNode);
+  const node = chains.find(({ name }) => name === request.node);
+  if (node === undefined) {
+    const names = chains.map(({ name }) => name).join(', ') || 'there is none';
+    throw new UsageError(`the configuration has no chain ${request.node}`, `Name one of: ${names}.`);
+  }
+  if (enabled === undefined && timesADay === undefined) {
+    throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');
+  }
+  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  await claimVaultFormat(vault, network);
+  const ports = { vault, clock: ctx.clock, network, by: `${ctx.actor}@${hostname()}` };
+  await updateChainSettings(ports, node.name, getInitialSettings(node), { enabled, timesADay });
+  return readChainSchedule(vault, node);
+}
+
+async function readChainSchedule(vault: Vault, node: EthereumNode): Promise<ChainSchedule> {
+  const stored = (await readSettings(vault, node.name))?.value;
+  const { enabled, timesADay } = stored ?? getInitialSettings(node);
+  return {
+    node: node.name,
+    enabled,
+    timesADay,
+    version: stored?.n ?? 0,
+    at: stored?.at ?? null,
+    by: stored?.by ?? null,
+  };
+}

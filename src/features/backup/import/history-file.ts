@@ -1,0 +1,56 @@
+import * as z from 'zod';
+import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { readTextFile } from '../../../io/text-file.ts';
+import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+
+export type HistoryEntry = KaleidoHistory['history'][number];
+
+const FORMAT_REMEDY =
+  'It must have `history` with `file`, `canonical_chain`, `start_block` and `end_block` of each file.';
+
+/**
+ * Reads the canonical files in block order, and the names of the others. Rejects with `UsageError` or `HistoryDamaged`.
+ */
+export async function readHistoryFile(file: string): Promise<{ entries: readonly HistoryEntry[]; leftOut: string[] }> {
+  const text = await readTextFile(file).catch((cause: unknown) => {
+    throw new UsageError(`${file} cannot be read`, 'Give the JSON file of the other service.', { cause });
+  });
+  const parsed = KaleidoHistory.safeParse(parseJson(file, text));
+  if (!parsed.success)
+    throw new UsageError(`${file} is not a history: ${z.prettifyError(parsed.error)}`, FORMAT_REMEDY);
+  const { history } = parsed.data;
+  const entries = history.filter((entry) => entry.canonical_chain);
+  if (entries.length === 0) throw new UsageError(`${file} lists no files of the chain`, FORMAT_REMEDY);
+  const ordered = entries.toSorted((a, b) => a.start_block.block - b.start_block.block);
+  assertNoGaps(file, ordered);
+  return { entries: ordered, leftOut: history.flatMap((each) => (each.canonical_chain ? [] : [each.file])) };
+}
+
+function parseJson(file: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new UsageError(`${file} is not JSON`, FORMAT_REMEDY, { cause });
+  }
+}
+
+/** Checks that the listed files are contiguous from genesis, so that a gap is found before any file is read. */
+function assertNoGaps(file: string, entries: readonly HistoryEntry[]): void {
+  let next = 0;
+  let parent: string | undefined;
+  for (const { file: name, start_block: start, end_block: end } of entries) {
+    const remedy = 'Get the history and all of its files again. Missing blocks cannot be replaced.';
+    if (start.block !== next) {
+      throw new HistoryDamaged(`${file}: ${name} begins with block ${start.block}, not with block ${next}`, remedy);
+    }
+    if (parent !== undefined && start.parent_hash !== parent) {
+      throw new HistoryDamaged(
+        `${file}: ${name} follows block ${start.parent_hash}, but block ${next - 1} is ${parent}`,
+        remedy,
+      );
+    }
+    next = end.block + 1;
+    parent = end.hash;
+  }
+}

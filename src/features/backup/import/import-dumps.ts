@@ -1,0 +1,96 @@
+import { runsOnAws } from '../../../config/from-aws.ts';
+import { isChainNode } from '../../../config/order.ts';
+import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import { defineError } from '../../../core/errors.ts';
+import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
+import { toSlot } from '../../../core/schedule.ts';
+import type { Counter, Reading } from '../../../core/sets/positions.ts';
+import { EndReceipt } from '../../../core/sets/receipts.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import { getNode } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
+import { type CaptureOptions, captureSet, type SetBackup } from '../sets/backup.ts';
+import { standingOf } from '../standing.ts';
+import { createWarn } from '../warn.ts';
+import {
+  createImportDumper,
+  createNoDatabaseError,
+  type DatedDump,
+  type DumpFile,
+  readDumpFiles,
+} from './dump-files.ts';
+
+export interface ImportDumpsRequest extends Pick<CaptureOptions, 'observeCaptures'> {
+  /** May be omitted if the config has only one node. */
+  readonly node?: string | undefined;
+  /** One for each database of the node. */
+  readonly files: readonly DumpFile[];
+  /** The time of dumps that do not record one. Without an offset, it is in the config's time zone. */
+  readonly dumpedAt?: string | undefined;
+}
+
+/** The dumps are older than a set in the vault. As the newest set, they would make a restore lose later changes. */
+export const NewerSetThere = defineError('NewerSetThere', 'refused', (node: string, dumped: string, taken: string) => [
+  `the vault has a set of ${node} from ${taken}, and a dump was made before it, ${dumped}`,
+  'Import only newer dumps. Keep the older ones as they are: `ledgerhold verify --dumps` says whether they fit together.',
+]);
+
+/** Makes a set from existing `pg_dump` files. Rejects with `UsageError`, `OrderViolated` or `NewerSetThere`. */
+export async function importDumps(ctx: Context, request: ImportDumpsRequest): Promise<SetBackup> {
+  const node = getNode(ctx.config, request.node);
+  if (runsOnAws(ctx.config, node)) {
+    throw new UsageError(
+      `${node.name} is backed up on AWS, but dumps can only be imported for self-hosted backups`,
+      'Name another node.',
+    );
+  }
+  if (isChainNode(node)) throw createNoDatabaseError(node.name);
+  const dumps = await readDumpFiles(ctx, node, request.files, request.dumpedAt);
+  const oldestAt = [...dumps.values()].map(({ at }) => at).toSorted()[0] ?? '';
+  await assertNoNewerSet(ctx, node.name, dumps, oldestAt);
+  const warn = createWarn(ctx);
+  for (const { file, at } of [...dumps.values()].filter(({ isFileTime }) => isFileTime)) {
+    warn(
+      `${file} does not say when it was made: its modification time, ${at}, is used. For a copied file, give --dumped-at`,
+    );
+  }
+  const ageWarning = getAgeWarning(classifySetAge(oldestAt, ctx.clock.now(), getRestorePolicy(node)));
+  if (ageWarning !== undefined) warn(ageWarning);
+  const run = { slot: toSlot(ctx.clock.now()), reason: 'manual' } as const;
+  return captureSet(ctx, node, run, { ...request, dumper: createImportDumper(dumps) });
+}
+
+/** Compares only databases: identities are fetched during an import, so they are always newer than its dumps. */
+async function assertNoNewerSet(
+  { config, path, clock }: Context,
+  node: string,
+  dumps: ReadonlyMap<string, DatedDump>,
+  oldestAt: string,
+): Promise<void> {
+  const vault = await openWritableVault(config.vault, path);
+  const { capturedAt, last } = await standingOf(vault, node, clock.now());
+  const newestAt = [...dumps.keys()]
+    .flatMap((component) => capturedAt[component] ?? [])
+    .toSorted()
+    .at(-1);
+  if (newestAt === undefined) return;
+  if (newestAt > oldestAt) throw new NewerSetThere(node, `at ${oldestAt}`, newestAt);
+  // A copied file has a later modification time than its dump, so its positions must show that it is not older.
+  for (const { component, end } of last?.value.components ?? []) {
+    const dump = dumps.get(component);
+    if (dump?.isFileTime !== true || capturedAt[component] === undefined) continue;
+    const stored = (await readDocument(vault, end.key, EndReceipt))?.value.reading;
+    const counter = findLaggingCounter(dump.position, stored);
+    if (counter !== undefined) throw new NewerSetThere(node, `as the ${counter.name} of ${component} shows`, newestAt);
+  }
+}
+
+/** Finds a counter that is lower in the dump than in the stored set. */
+function findLaggingCounter(dumped: Reading, stored: Reading | undefined): Counter | undefined {
+  if (dumped.status !== 'known' || stored?.status !== 'known') return undefined;
+  return stored.counters.find(({ name, scope, value }) =>
+    dumped.counters.some((each) => each.name === name && each.scope === scope && BigInt(each.value) < BigInt(value)),
+  );
+}

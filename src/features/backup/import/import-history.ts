@@ -1,0 +1,156 @@
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import {
+  AnotherChain,
+  type ChainAgreement,
+  type ChainManifest,
+  ChainRecord,
+  ChainRun,
+  type Evidence,
+} from '../../../core/chain/chain.ts';
+import { defineError } from '../../../core/errors.ts';
+import { Fence, Slot } from '../../../core/names.ts';
+import { toSlot } from '../../../core/schedule.ts';
+import { type Vault } from '../../../core/vault.ts';
+import { createHolderId, isHolderDead } from '../../../local/holder.ts';
+import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
+import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
+import { requireAgreement } from '../../../vault/chain/run-records.ts';
+import { sealHistory } from '../../../vault/chain/seal-history.ts';
+import { type Document, putDocument } from '../../../vault/documents.ts';
+import { claimVaultFormat } from '../../../vault/format.ts';
+import { getAgreementKey } from '../../../vault/layout.ts';
+import { assertHeld, claimSlotLease, endLease } from '../../../vault/leases.ts';
+import { getNode, openSigner } from '../../shared/config.ts';
+import type { Context } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
+import { withSealCheck } from '../../verify/genesis.ts';
+import { chainSourceOf } from '../chain/source.ts';
+import { slotRunning } from '../run-backup.ts';
+import { createWarn } from '../warn.ts';
+import { importBlockFile } from './block-file.ts';
+import { type HistoryEntry, readHistoryFile } from './history-file.ts';
+
+/** The node already has a history, so no other one can be imported. */
+export const HistoryExists = defineError('HistoryExists', 'refused');
+
+export interface ImportHistoryRequest {
+  /** May be omitted if the config has only one node. */
+  readonly node?: string | undefined;
+  /** The path of a JSON file in Kaleido's format. */
+  readonly historyFile: string;
+  /** The folder with the block files that `historyFile` lists. */
+  readonly folder: string;
+}
+
+export interface ImportedHistory {
+  readonly manifest: Document<ChainManifest>;
+  readonly records: readonly ChainRecord[];
+  /** The names of files that the history marks as not part of the chain. They are not imported. */
+  readonly leftOut: readonly string[];
+  readonly vault: Vault;
+}
+
+/**
+ * Imports another service's chain history, and keeps the names of its files. Verifies each block, that the files are
+ * contiguous from genesis, and that the validators still have the same last block. The history becomes visible only
+ * after all these checks. A repeated call resumes an interrupted import.
+ */
+export async function importHistory(ctx: Context, request: ImportHistoryRequest): Promise<ImportedHistory> {
+  const node = getNode(ctx.config, request.node);
+  if (!isChainNode(node)) throw new UsageError(`${node.name} is not a chain`, 'Name a node of protocol ethereum.');
+  const vault = await openWritableVault(ctx.config.vault, ctx.path);
+  const { entries, leftOut } = await readHistoryFile(ctx.resolvePath(request.historyFile));
+  const { network } = ctx.config;
+  await claimVaultFormat(vault, network);
+  const history = await readHistory(vault, node.name);
+  if (history.head !== undefined) {
+    const remedy = 'Import into a vault, or under a node name, that has no history yet.';
+    throw new HistoryExists(`${node.name} has a history already, up to manifest ${history.head.value.seq}`, remedy);
+  }
+  const warn = createWarn(ctx);
+  const deps = { ...ctx, warn };
+  const source = await withSealCheck(await chainSourceOf(ctx, node, deps), ctx, node, deps);
+  const evidence = await confirmLastBlock(entries, source, ctx.signal);
+  const { manifest, records } = await storeHistory(ctx, {
+    node,
+    vault,
+    source,
+    evidence,
+    entries,
+    folder: request.folder,
+  });
+  for (const file of leftOut) warn(`${file} is left out: the history marks it as not part of the chain`);
+  return { manifest, records, leftOut, vault };
+}
+
+/** A history whose last block the validators have confirmed. */
+interface ConfirmedHistory {
+  readonly node: EthereumNode;
+  readonly vault: Vault;
+  readonly source: ChainSource;
+  readonly evidence: Evidence;
+  readonly entries: readonly HistoryEntry[];
+  readonly folder: string;
+}
+
+/** Verifies and stores the files while holding the lease of a new slot, then seals them as the first manifest. */
+async function storeHistory(
+  ctx: Context,
+  { node, vault, source, evidence, entries, folder }: ConfirmedHistory,
+): Promise<Pick<ImportedHistory, 'manifest' | 'records'>> {
+  const { network } = ctx.config;
+  const slot = Slot.parse(`import-${toSlot(ctx.clock.now())}`);
+  const ports = { vault, clock: ctx.clock, holderGone: isHolderDead };
+  const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
+  const claimed = await claimSlotLease(ports, HISTORY, createHolderId(), run);
+  if (claimed.outcome === 'running') throw slotRunning(slot, claimed.lease.fence);
+  if (claimed.outcome === 'sealed') throw new UsageError(`slot ${slot} is sealed already`, 'Try again in a second.');
+  const fence = Fence.parse(claimed.fence);
+  const attempt = { ...run, fence };
+  try {
+    const value: ChainAgreement = {
+      format: 'ledgerhold/chain-agreement/1',
+      network,
+      node: node.name,
+      slot,
+      fence,
+      after: 0,
+      base: null,
+      orphaned: [],
+      evidence,
+    };
+    await putDocument(vault, getAgreementKey(attempt), value);
+    const agreement = await requireAgreement(vault, attempt);
+    const records: Document<ChainRecord>[] = [];
+    const target = { run, node, evidence, sealCheck: source.sealCheck, vault };
+    for (const entry of entries) {
+      await assertHeld(ports, attempt);
+      records.push(await importBlockFile(ctx, entry, ctx.resolvePath(folder), target));
+    }
+    const manifest = await sealHistory(run, agreement, records, { ...ports, signer: await openSigner(ctx) });
+    await endLease(ports, attempt, 'sealed');
+    return { manifest, records: records.map((record) => record.value) };
+  } catch (error) {
+    const { name, message } = error instanceof Error ? error : new Error(String(error));
+    await endLease(ports, attempt, 'failed', { name, message });
+    throw error;
+  }
+}
+
+/** Asks the validators to confirm the last block, because an imported history has no record of earlier agreement. */
+async function confirmLastBlock(
+  entries: readonly HistoryEntry[],
+  source: ChainSource,
+  signal: AbortSignal,
+): Promise<Evidence> {
+  const last = entries.at(-1)?.end_block;
+  if (last === undefined) throw new RangeError('a history without files');
+  const evidence = await source.agree(last.block, last.block, signal);
+  if (evidence.end.hash === last.hash) return evidence;
+  throw new AnotherChain(
+    `the history ends with block ${last.block}, ${last.hash}; in the network this block is ${evidence.end.hash}`,
+    'Correct the address of the monitor, or import the history of this chain.',
+  );
+}

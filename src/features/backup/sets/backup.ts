@@ -1,0 +1,134 @@
+import { runsOnAws } from '../../../config/from-aws.ts';
+import type { SetNode } from '../../../config/nodes.ts';
+import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
+import type { Reduced } from '../../../protocols/ledger.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import type { Context } from '../../shared/context.ts';
+import { createNodePorts } from '../../shared/ledger-ports.ts';
+import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+import type { CaptureEvent } from '../capture/captures.ts';
+import type { Dumper } from '../capture/database-capture.ts';
+import { haltOf } from '../halts.ts';
+import { type BackupRequest, type BackupResult, runBackup } from '../run-backup.ts';
+import { refuseSnapshots } from '../snapshot-sources.ts';
+import { createWarn } from '../warn.ts';
+import { warningsOf } from '../warnings.ts';
+import { runBackupOnAws } from './on-aws.ts';
+
+/** Receives the progress of a run's captures. */
+export interface CaptureObserver {
+  tell(component: string, event: CaptureEvent): void;
+  /** Called when the run has ended, whether or not it succeeded. */
+  close(): Promise<void>;
+}
+
+/** Applies only to captures on this machine. */
+export interface CaptureOptions {
+  /** Default: `pg_dump`. */
+  readonly dumper?: Dumper;
+  /** Called once before the run, with the components in capture order. */
+  readonly observeCaptures?: (components: readonly string[]) => Promise<CaptureObserver>;
+}
+
+/**
+ * The last three are sets that are sealed and kept, but do not count as good backups.
+ * - `SEALED_UNPROVEN`: the capture order could not be verified.
+ * - `SEALED_WITHOUT_IDENTITIES`: the validator did not return its identities. The next run may get them.
+ * - `SEALED_INCOMPLETE`: components that could not be captured were omitted.
+ */
+export type SetBackupStatus =
+  | 'SEALED'
+  | 'ALREADY_SEALED'
+  | 'SEALED_UNPROVEN'
+  | 'SEALED_WITHOUT_IDENTITIES'
+  | 'SEALED_INCOMPLETE';
+
+export interface SetBackup extends BackupResult {
+  readonly status: SetBackupStatus;
+  readonly warnings: readonly string[];
+  /** One sentence for each component that could not be captured. */
+  readonly omitted: readonly string[];
+  /** The ARN of the Step Functions execution, if the run was on AWS. */
+  readonly execution?: string;
+}
+
+/** Makes a set of a node: on AWS if the node is deployed there, otherwise on this machine. */
+export async function backUpSetNode(
+  ctx: Context,
+  node: SetNode,
+  request: BackupRequest,
+  options: CaptureOptions,
+): Promise<SetBackup> {
+  if (!runsOnAws(ctx.config, node)) return captureSet(ctx, node, request, options);
+  const result = await runBackupOnAws(ctx, node, request);
+  const risks = listSetRisks(node, result);
+  for (const risk of risks) ctx.report({ type: 'warning', message: risk });
+  const warnings = [...listMissingFacts(node, result), ...risks];
+  return { ...result, status: getSetStatus(result, []), warnings, omitted: [] };
+}
+
+/** Makes a set of a node on this machine. */
+export async function captureSet(
+  ctx: Context,
+  configured: SetNode,
+  request: BackupRequest,
+  options: CaptureOptions,
+): Promise<SetBackup> {
+  const warn = createWarn(ctx);
+  const { node, omitted } = await omitUncapturable(ctx, configured);
+  const prepared = await prepareNode(ctx, node);
+  refuseSnapshots(prepared, options.dumper !== undefined);
+  const configWarnings = [...(await warningsOf(ctx, prepared)), ...omitted];
+  for (const warning of configWarnings) warn(warning);
+  const result = await runObservedBackup(ctx, prepared, request, options);
+  const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
+  for (const fact of missingFacts) warn(`the set is sealed without some facts of the network: ${fact}`);
+  const risks = listSetRisks(node, result);
+  for (const risk of risks) warn(risk);
+  const warnings = [...configWarnings, ...missingFacts, ...risks];
+  return { ...result, status: getSetStatus(result, omitted), warnings, omitted };
+}
+
+/** Asks the node which components can be captured. A node that a run has stopped is not asked: it cannot answer. */
+async function omitUncapturable(ctx: Context, node: SetNode): Promise<Reduced<SetNode>> {
+  const omit = getSetLedger(node.protocol).omitUncapturable;
+  if (omit === undefined || (await haltOf(ctx, node.name)) !== undefined) return { node, omitted: [] };
+  const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
+  return omit(node, ports);
+}
+
+async function runObservedBackup(
+  ctx: Context,
+  prepared: PreparedNode,
+  request: BackupRequest,
+  { dumper, observeCaptures }: CaptureOptions,
+): Promise<BackupResult> {
+  const observer = await observeCaptures?.(prepared.plan.waves.flat());
+  try {
+    return await runBackup(ctx, prepared, request, {
+      clock: ctx.clock,
+      env: ctx.childEnv,
+      signal: ctx.signal,
+      onCapture: (component, event) => observer?.tell(component, event),
+      warn: createWarn(ctx),
+      ...(dumper && { dumper }),
+    });
+  } finally {
+    await observer?.close();
+  }
+}
+
+/** Returns the most serious status that applies. */
+function getSetStatus({ outcome, manifest }: BackupResult, omitted: readonly string[]): SetBackupStatus {
+  if (manifest.value.verdict.status !== 'proven') return 'SEALED_UNPROVEN';
+  if (findIdentitiesAbsence(manifest.value)?.absent === 'missing') return 'SEALED_WITHOUT_IDENTITIES';
+  if (outcome === 'already-sealed') return 'ALREADY_SEALED';
+  return omitted.length === 0 ? 'SEALED' : 'SEALED_INCOMPLETE';
+}
+
+const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): readonly string[] =>
+  getSetLedger(protocol).listMissingFacts?.(manifest.value.facts) ?? [];
+
+/** Empty for a set that an earlier run sealed, because that run reported its risks. */
+const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
+  outcome === 'sealed' ? (getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []) : [];

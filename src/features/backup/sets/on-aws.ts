@@ -1,0 +1,66 @@
+import type { SetNode } from '../../../config/nodes.ts';
+import { getComponents } from '../../../config/order.ts';
+import type { Config } from '../../../config/schema.ts';
+import { ComponentName } from '../../../core/names.ts';
+import { assertBackupAllowed } from '../../../core/restore/backup-guard.ts';
+import type { Run } from '../../../core/sets/run.ts';
+import { readBackupGuard } from '../../../vault/sets/backup-guard.ts';
+import type { Context } from '../../shared/context.ts';
+import { openVault } from '../../shared/vaults.ts';
+import { runExecution } from '../backup-on-aws.ts';
+import { executionsOf } from '../deployment.ts';
+import { askedOr } from '../in-progress.ts';
+import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readBackupResult } from '../run-backup.ts';
+import { findOutdatedDeployment, listDeployedAddresses } from '../source-addresses.ts';
+
+/** The same value as in the input of a deployed node's schedule. */
+const POLL_SECONDS = 30;
+
+/**
+ * Starts a node's backup on AWS and waits for it. After an interruption the run continues there. Rejects with an error
+ * named like the run's, or with `DeploymentOutdated` if the set was captured from other sources than the config's.
+ */
+export async function runBackupOnAws(
+  ctx: Context,
+  node: SetNode,
+  request: BackupRequest,
+): Promise<BackupResult & { readonly execution: string }> {
+  const executions = await executionsOf(ctx.config, node.name);
+  const vault = await openVault(ctx.config.vault, ctx.path);
+  // The run checks the guard too, unless an earlier release deployed the stack.
+  const addresses = listDeployedAddresses(ctx.config, node);
+  const guard = await readOrWarn(ctx, 'the log of restores', () => readBackupGuard(vault, node.name));
+  if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
+  const { execution, output } = await runExecution(ctx, buildAwsRun(ctx.config, node, request), executions);
+  const result = await readBackupResult(vault, node.name, request.slot, BackupWorkflowOutput.parse(output));
+  if (result.outcome === 'sealed') {
+    const findOutdated = () => findOutdatedDeployment(vault, ctx.config, node, result.manifest.value);
+    const outdated = await readOrWarn(ctx, `the sources of ${result.set}`, findOutdated);
+    if (outdated !== undefined) throw outdated;
+  }
+  return { ...result, execution };
+}
+
+/** Turns a failed read into a warning, because the user who starts a run may be permitted to read only manifests. */
+async function readOrWarn<T>(ctx: Context, subject: string, read: () => Promise<T>): Promise<T | undefined> {
+  const { answer, unasked } = await askedOr<T | undefined>(read, undefined);
+  if (unasked !== undefined) ctx.report({ type: 'warning', message: `could not check ${subject}: ${unasked}` });
+  return answer;
+}
+
+function buildAwsRun({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {
+  const components = getComponents(node, []).map(({ component, role }) => ({
+    component: ComponentName.parse(component),
+    role,
+  }));
+  return {
+    network,
+    node: node.name,
+    protocol: node.protocol,
+    components,
+    slot,
+    reason,
+    pollSeconds: POLL_SECONDS,
+    maxSpreadSeconds: node.maxSpread,
+  };
+}

@@ -1,0 +1,13 @@
+export type TerminationSignal = 'SIGINT' | 'SIGTERM';
+
+/** The abort reason of a context's signal after the process was asked to end. */
+export class Interrupted extends Error {
+  override readonly name = 'Interrupted';
+  readonly signal: TerminationSignal;
+  /** A use case replaces this text if some of its work continues or was not undone. */
+  remedy = 'Everything that ran has ended, and nothing half done is visible. Run it again when you like.';
+  constructor(signal: TerminationSignal) {
+    super(`interrupted by ${signal}`);
+    this.signal = signal;
+  }
+}

@@ -1,0 +1,53 @@
+import { describe, expect, test } from '@jest/globals';
+import { Slot } from '../../../src/core/names.ts';
+import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
+import { NodeBackupJson, toNodeBackupJson } from '../../../src/features/backup/json.ts';
+import { UnknownNode } from '../../../src/features/shared/config.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { chainCli } from '../../support/chain/cli.ts';
+import { stepsFor, worldOnAws } from '../../support/cli/on-aws.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+
+const request = { slot: Slot.parse('first'), reason: 'manual' } as const;
+
+describe('backUpNode', () => {
+  test('exports a chain once for each slot, and reports its progress', async () => {
+    await using chain = await chainCli(12);
+    const events: ProgressEvent[] = [];
+    const ctx = await loadTestContext({ cwd: chain.cwd, events });
+
+    const first = await backUpNode(ctx, request);
+    expect(first).toMatchObject({
+      kind: 'chain',
+      status: 'SEALED',
+      chain: { files: [{ end: { number: 7 } }, { end: { number: 11 } }], historyFiles: 2, left: 0, warnings: [] },
+    });
+    expect(events).toContainEqual({ type: 'progress', message: 'agreed on block 11; the first to export is 0' });
+    assertMatchesSchema(NodeBackupJson, toNodeBackupJson(first));
+
+    expect(await backUpNode(ctx, request)).toMatchObject({ status: 'ALREADY_SEALED', chain: { historyFiles: 2 } });
+    await expect(backUpNode(ctx, { ...request, node: 'other' })).rejects.toThrow(UnknownNode);
+  });
+
+  test('runs the workflow on AWS for a deployed node, and returns its set', async () => {
+    await using aws = await worldOnAws();
+    aws.fake.onStart = async (execution) => {
+      const steps = stepsFor(aws.world, execution);
+      const claimSlot = await steps.claim(execution.arn);
+      execution.enter('Seal the set');
+      await steps.capture(claimSlot.fence);
+      execution.succeed({ claimSlot, sealManifest: await steps.seal(claimSlot.fence) });
+    };
+    const events: ProgressEvent[] = [];
+
+    const backup = await backUpNode(await loadTestContext({ cwd: aws.cwd, events }), request);
+    expect(backup).toMatchObject({
+      kind: 'set',
+      status: 'SEALED',
+      set: { set: 'toy-1/1', execution: expect.stringContaining(':toy-1-first-') },
+    });
+    expect(events).toContainEqual({ type: 'progress', message: 'Seal the set' });
+    assertMatchesSchema(NodeBackupJson, toNodeBackupJson(backup));
+  });
+});

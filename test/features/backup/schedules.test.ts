@@ -1,0 +1,32 @@
+import { hostname } from 'node:os';
+import { expect, test } from '@jest/globals';
+import { listChainSchedules, setChainSchedule } from '../../../src/features/backup/chain/schedules.ts';
+import {
+  ChainScheduleJson,
+  ChainSchedulesJson,
+  toChainScheduleJson,
+  toChainSchedulesJson,
+} from '../../../src/features/backup/chain/schedules-json.ts';
+import { chainCli } from '../../support/chain/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+
+const node = 'consortium';
+const at = '2026-11-01T07:00:00.000Z';
+
+test('a chain has the schedule of the config until someone changes it, and a change names its actor', async () => {
+  await using chain = await chainCli(1);
+  const ctx = await loadTestContext({ cwd: chain.cwd, clock: { now: () => new Date(at) } });
+  const initial = await listChainSchedules(ctx);
+  expect(initial.nodes).toMatchObject([{ node, enabled: true, version: 0, at: null, by: null }]);
+  assertMatchesSchema(ChainSchedulesJson, toChainSchedulesJson(initial));
+
+  await setChainSchedule(ctx, { node, timesADay: 3 });
+  const changed = await setChainSchedule(ctx, { node, enabled: false });
+  expect(changed).toEqual({ node, enabled: false, timesADay: 3, version: 2, at, by: `tester@${hostname()}` });
+  assertMatchesSchema(ChainScheduleJson, toChainScheduleJson(changed));
+
+  await expect(setChainSchedule(ctx, { node })).rejects.toThrow('no setting is given');
+  await expect(setChainSchedule(ctx, { node: 'other', enabled: true })).rejects.toThrow('has no chain other');
+  expect((await listChainSchedules(ctx)).nodes).toEqual([changed]);
+});
