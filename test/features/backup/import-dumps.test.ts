@@ -35,12 +35,16 @@ beforeEach(async () => {
 });
 afterEach(() => rm(cwd, { recursive: true }));
 
+/** An import needs the comment that `pg_dump` writes before each definition. */
+const addTableHeaders = (sql: string): string =>
+  sql.replace(/^CREATE TABLE public\.(\w+)/gm, '--\n-- Name: $1; Type: TABLE; Schema: public; Owner: node\n--\n\n$&');
+
 /** Set `a` was dumped in the right order, set `b` in the wrong one. */
 const writeDumps = (set: 'a' | 'b') =>
   Promise.all(
     CANTON_ROLES.map(async (component) => {
       const file = `${component}.sql`;
-      await writeFile(join(cwd, file), plainDump(recordedFacts(set)[component]));
+      await writeFile(join(cwd, file), addTableHeaders(plainDump(recordedFacts(set)[component])));
       return { component, file };
     }),
   );

@@ -5,7 +5,8 @@ import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
 import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { paginateMembers } from '../../../src/core/members/pages.ts';
-import { createRuntime, defineLocalStep, type RuntimeEvent } from '../../../src/features/backup/runtime/runtime.ts';
+import type { RuntimeEvent } from '../../../src/features/backup/runtime/local-step.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */

@@ -18,7 +18,8 @@ import { StaleFence } from '../../../src/core/sets/slot.ts';
 import { CyclicOrder } from '../../../src/core/sets/waves.ts';
 import { RdsUnavailable, SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createRuntime, defineLocalStep, type LocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
+import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const components = ['identities', 'app', 'wallet', 'participant'];

@@ -1,7 +1,6 @@
 import { type Command, Option } from 'commander';
 import { Reason } from '../../../core/sets/manifest.ts';
 import { backUpNode } from '../../../features/backup/back-up-node.ts';
-import { SHORTCOMINGS } from '../../../features/backup/backup-outcome.ts';
 import { NodeBackupJson, toNodeBackupJson } from '../../../features/backup/json.ts';
 import type { CaptureOptions, SetBackupStatus } from '../../../features/backup/sets/backup.ts';
 import { parseSlot } from '../../../features/shared/nodes.ts';
@@ -20,8 +19,9 @@ interface Options {
 export const BACKUP_EXITS: Readonly<Record<SetBackupStatus, ExitCode>> = {
   SEALED: 0,
   ALREADY_SEALED: 0,
+  SEALED_UNPROVEN: 3,
+  SEALED_WITHOUT_IDENTITIES: 4,
   SEALED_INCOMPLETE: 4,
-  ...SHORTCOMINGS,
 };
 
 export function define(command: Command, act: HandlerFactory): void {

@@ -77,12 +77,12 @@ export async function whileHalted<T>(
   signal.throwIfAborted();
   const note = await writeNote(target, ports);
   const since = performance.now();
-  const stopped = async () => {
+  const stopAndWork = async () => {
     await service.stop({ ...ports.service, signal });
     signal.throwIfAborted();
     return { value: await work() };
   };
-  const result = await stopped().catch((error: unknown) => ({ error }));
+  const result = await stopAndWork().catch((error: unknown) => ({ error }));
   const done = target.component === GATE ? 'the restore itself is done' : 'this run seals no set';
   await restartService(
     note,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { ChainRecord, ChainRun, type Evidence } from '../../../core/chain/chain.ts';
+import { ChainRecord, type ChainRun, type Evidence } from '../../../core/chain/chain.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { Instant } from '../../../core/names.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';

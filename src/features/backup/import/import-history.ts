@@ -4,7 +4,7 @@ import {
   AnotherChain,
   type ChainAgreement,
   type ChainManifest,
-  ChainRecord,
+  type ChainRecord,
   ChainRun,
   type Evidence,
 } from '../../../core/chain/chain.ts';

@@ -19,7 +19,8 @@ import type { Run } from '../../../core/sets/run.ts';
 import type { OutputsOf } from '../../../core/step.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
-import { createRuntime, defineLocalStep, type RunOptions, type RuntimeEvent } from './runtime.ts';
+import type { RuntimeEvent } from './local-step.ts';
+import { createRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {

@@ -12,7 +12,8 @@ import { sealChain } from '../../../../lambdas/seal-chain/contract.ts';
 import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/seal-chain/run.ts';
 import type { ChainRun } from '../../../core/chain/chain.ts';
 import type { OutputOf, OutputsOf } from '../../../core/step.ts';
-import { createRuntime, defineLocalStep, type RunOptions, type RuntimeEvent } from './runtime.ts';
+import type { RuntimeEvent } from './local-step.ts';
+import { createRuntime, defineLocalStep, type RunOptions } from './runtime.ts';
 
 /** The ports that the steps of a chain's run need. */
 export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPorts, 'signal'>;

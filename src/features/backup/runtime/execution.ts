@@ -4,7 +4,7 @@ import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
 import { pause, startAbortTimer } from '../../../local/timers.ts';
 import { buildItemMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
 import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
-import type { LocalStep, RuntimeEvent } from './runtime.ts';
+import type { LocalStep, RuntimeEvent } from './local-step.ts';
 
 /** The limit of Step Functions for a state, an input and an output, in bytes. */
 const MAX_STATE_BYTES = 262_144;

@@ -2,24 +2,13 @@ import { type AllowedMachine, parseAllowedMachine, type States } from '../../../
 import { type AnyStep, type InputOf, type OutputOf, toCamelCase } from '../../../core/step.ts';
 import { StepsDoNotFit } from './errors.ts';
 import { executeWorkflow, getStepName } from './execution.ts';
-
-/** A contract and its implementation. When `signal` aborts, the step should end soon, with any error. */
-export interface LocalStep {
-  readonly contract: AnyStep;
-  readonly run: (input: never, signal: AbortSignal) => Promise<unknown>;
-}
+import type { LocalStep, RuntimeEvent } from './local-step.ts';
 
 /** Pairs a contract with its implementation, whose input and output types the contract determines. */
 export const defineLocalStep = <S extends AnyStep>(
   contract: S,
   run: (input: InputOf<S>, signal: AbortSignal) => Promise<OutputOf<S>>,
 ): LocalStep => ({ contract, run });
-
-export type RuntimeEvent = { readonly state: string; readonly step: string } & (
-  | { readonly kind: 'started'; readonly input: unknown }
-  | { readonly kind: 'ended'; readonly input: unknown; readonly output: unknown }
-  | { readonly kind: 'failed'; readonly input: unknown; readonly error: unknown }
-);
 
 export interface RuntimeProps {
   /** The content of `dist/workflows/<name>.asl.json`. */

@@ -3,7 +3,8 @@ import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { defineStep } from '../../../../src/core/step.ts';
-import { createRuntime, defineLocalStep, type LocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
+import type { LocalStep } from '../../../../src/features/backup/runtime/local-step.ts';
+import { createRuntime, defineLocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
 
 class Busy extends LedgerholdError {
   override readonly name = 'Busy';
