@@ -4,13 +4,13 @@ import type { Clock } from '../core/ports.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { ProgressView } from './render/progress.ts';
 
-/** Everything outside the process that a verb may use. */
+/** Everything outside the process that a command may use. */
 export interface CliContext {
   readonly flags: GlobalFlags;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** Aborts on Ctrl-C or SIGTERM. Then a verb stops its work cleanly and rejects. */
+  /** Aborts on Ctrl-C or SIGTERM. The command then stops its work cleanly and rejects. */
   readonly signal: AbortSignal;
   /** Writes a line of progress to stderr, except with `--quiet`. */
   note(line: string): void;
@@ -22,7 +22,7 @@ export interface CliContext {
   progress(names: readonly string[]): Promise<ProgressView>;
 }
 
-/** In the working directory. */
+/** The config file that is read from the working directory unless `--config` names another. */
 export const DEFAULT_CONFIG = 'ledgerhold.yaml';
 
 export interface GlobalFlags {
@@ -32,27 +32,27 @@ export interface GlobalFlags {
   readonly quiet: boolean;
 }
 
-/** The result of a verb. `src/cli/render/screen.ts` prints it. */
+/** The result of a command. `src/cli/render/screen.ts` prints it. */
 export interface CommandResult {
   readonly exit: ExitCode;
   /** One word for programs, such as `SEALED`. */
   readonly code: string;
-  /** The fields of the JSON object, beside `ok` and `code`. */
+  /** The fields of the JSON object, next to `ok` and `code`. */
   readonly data: Readonly<Record<string, unknown>>;
-  /** Describes `data`. */
-  readonly schema?: z.ZodType;
+  /** The schema of `data`. Tests check every result against it. */
+  readonly schema: z.ZodType;
   /** The lines for a person, on stdout. */
   readonly text: readonly string[];
   /** The text is for programs, so its lines are never cut. */
   readonly isDocument?: boolean;
 }
 
-/** Makes an action for commander: `.action(act<Options>(async (shell, options, args) => …))`. */
+/** Makes an action for commander: `.action(act<Options>(async (cli, options, args) => …))`. */
 export type HandlerFactory = <Options = object>(
-  run: (shell: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>,
+  run: (cli: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>,
 ) => (...received: unknown[]) => Promise<void>;
 
-/** A file in `cli/commands/`. Adds a verb's arguments, options, actions and subcommands. */
+/** A file in `src/cli/commands`. Adds a command's arguments, options, actions and subcommands. */
 export interface CommandModule {
   define(command: Command, act: HandlerFactory): void;
 }

@@ -120,6 +120,6 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'demo',
     summary: 'back up, verify and restore a toy validator and a chain, in about a minute',
-    load: () => import('./commands/demo.ts'),
+    load: () => import('./demo/command.ts'),
   },
 ];

@@ -16,7 +16,6 @@ import { type CliContext, DEFAULT_CONFIG } from './command.ts';
 
 /** The context of a command that needs neither a config nor a vault. */
 export const createBaseContext = (cli: CliContext): BaseContext => ({
-  ...cli,
   actor: readUserName(),
   clock: cli.clock,
   signal: cli.signal,
@@ -28,7 +27,7 @@ export const createBaseContext = (cli: CliContext): BaseContext => ({
 
 /** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
-  return createContext(createBaseContext(cli), await loadConfig(cli), pickAccess(access));
+  return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickAccess(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */

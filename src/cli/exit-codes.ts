@@ -2,8 +2,6 @@ import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
 import { Interrupted } from '../features/shared/interrupted.ts';
 import type { DeliveryEnd } from '../vault/members/deliver.ts';
 
-export { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
-
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
 export const EXIT_CODES = [
   { code: 0, means: 'success' },

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { EXIT_CODES, getExitCode, Interrupted, pickWorstExitCode } from '../../src/cli/exit-codes.ts';
+import { EXIT_CODES, getExitCode, pickWorstExitCode } from '../../src/cli/exit-codes.ts'; import { Interrupted } from '../../src/features/shared/interrupted.ts';
 import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 class Kinded extends LedgerholdError {

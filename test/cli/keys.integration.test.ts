@@ -21,7 +21,7 @@ let cwd = '';
 let old: Keys;
 const cli = (...args: string[]) => runCli([...args, '--json'], { cwd, env: { URL: 'postgres://u@h/d' } });
 const vault = () => createFolderVault(join(cwd, 'vault'));
-const load = () => loadConfig({ flags: { config: 'ledgerhold.yaml', json: true, quiet: true }, cwd, env: {} });
+const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
 const configure = (signing: string) => writeFile(join(cwd, 'ledgerhold.yaml'), `${CONFIG}signing: ${signing}\n`);
 const seal = (keys: Keys, slot: string) => backupToy({ vault: vault(), keys, now: () => new Date(slot) }, slot);
 const prove = (...publicKeys: string[]) =>

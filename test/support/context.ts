@@ -26,15 +26,6 @@ export const createTestContext = ({
   events = [],
   ...ports
 }: TestContextOptions): BaseContext => ({
-  // LEGACY
-  flags: { config: 'ledgerhold.yaml', json: false, quiet: false },
-  cwd,
-  env,
-  note: (message) => void events.push({ type: 'progress', message }),
-  warn: (message) => void events.push({ type: 'warning', message }),
-  redraw: async () => false,
-  progress: async () => ({ begin() {}, update() {}, end() {}, fail() {}, close: async () => {} }),
-  // END
   actor: 'tester',
   clock: ports.clock ?? { now: () => new Date() },
   signal: ports.signal ?? new AbortController().signal,
@@ -46,7 +37,7 @@ export const createTestContext = ({
 
 export async function loadTestContext(options: TestContextOptions, access: VaultAccess = {}): Promise<Context> {
   const base = createTestContext(options);
-  return createContext(base, await loadConfig(base), access);
+  return createContext(base, await loadConfig('ledgerhold.yaml', { cwd: options.cwd, env: base.childEnv }), access);
 }
 
 /** A context without a config. */

@@ -3,46 +3,34 @@ import { text } from 'node:stream/consumers';
 import { ConsensusStalled } from '../../core/chain/chain.ts';
 import { findClient } from '../../features/restore/apply/chain/client.ts';
 import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
-import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { startProgram } from '../../io/postgres/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { drillVerb } from '../commands/restore/drill.ts';
 import { backup } from '../commands/sets/backup.ts';
+import { verifyVerb } from '../commands/verify-sets.ts';
 import { getExitCode } from '../exit-codes.ts';
-import { noChainText, noGethText } from '../render/demo.ts';
 import { formatFailure, toFailureJson } from '../render/failure.ts';
-import { type MembersShown, showMembers, showMembersJoin } from './members.ts';
+import { FailureJson } from './json.ts';
+import { showMembers, showMembersJoin } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
+import { noChainText, noGethText } from './render.ts';
+import type { ChainShown, Show } from './results.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
-
-/** Shows the output of a verb. Throws if its exit code is not the expected one. */
-export type Show = (title: string, exit: number, verb: () => Promise<CommandResult>) => Promise<CommandResult>;
-
-/** The results of the chain's parts. */
-export interface ChainShown {
-  readonly first: CommandResult;
-  readonly stalled: CommandResult;
-  readonly second: CommandResult;
-  readonly members: MembersShown;
-  readonly verify: CommandResult;
-  /** Undefined without geth. */
-  readonly drill: CommandResult | undefined;
-}
 
 /** Few blocks, so that the demo is quick and has several files. */
 const HEIGHTS = { first: 100, second: 150 };
 
 /** Undefined, with a note, if no node for a chain is installed. */
-export async function showChain({ shell, chain }: DemoWorld, show: Show): Promise<ChainShown | undefined> {
+export async function showChain({ cli, chain }: DemoWorld, show: Show): Promise<ChainShown | undefined> {
   if (chain === undefined) {
-    for (const line of noChainText()) shell.note(line);
+    for (const line of noChainText()) cli.note(line);
     return undefined;
   }
-  const run = (slot: string) => backup(shell, { node: CHAIN_NODE, slot, reason: 'manual' });
+  const run = (slot: string) => backup(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
   await chain.grow(HEIGHTS.first);
   const first = await show('chain: agree on a block, export, seal', 0, () => run('demo-1'));
-  await showMembersJoin(shell, show);
+  await showMembersJoin(cli, show);
   const [, last] = chain.validators;
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
   await chain.stopNode(last.name);
@@ -50,12 +38,12 @@ export async function showChain({ shell, chain }: DemoWorld, show: Show): Promis
   const stalled = await show(`chain: the same with ${last.name} stopped`, 4, () => stall(() => run('demo-2')));
   await chain.startNode(last.name);
   const second = await show(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
-  const members = await showMembers(shell, show);
+  const members = await showMembers(cli, show);
   const proof = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await show('verify --deep: every position, every block', 0, () =>
-    verifyVerb(shell, { ...proof, all: true, deep: true }, []),
+    verifyVerb(cli, { ...proof, all: true, deep: true }, []),
   );
-  return { first, stalled, second, members, verify, drill: await showDrill(shell, show) };
+  return { first, stalled, second, members, verify, drill: await showDrill(cli, show) };
 }
 
 /** The run must end with `ConsensusStalled`. Throws any other error. */
@@ -65,19 +53,19 @@ async function stall(run: () => Promise<CommandResult>): Promise<CommandResult> 
   } catch (error) {
     if (!(error instanceof ConsensusStalled)) throw error;
     const exit = getExitCode(error);
-    const { code, ...nouns } = toFailureJson(error);
-    return { exit, code, data: nouns, text: formatFailure(error, exit) };
+    const { code, ...data } = toFailureJson(error);
+    return { exit, code, data, schema: FailureJson, text: formatFailure(error, exit) };
   }
 }
 
-async function showDrill(shell: CliContext, show: Show): Promise<CommandResult | undefined> {
-  const binary = await findGeth(shell);
+async function showDrill(cli: CliContext, show: Show): Promise<CommandResult | undefined> {
+  const binary = await findGeth(cli);
   if (binary !== undefined) {
     return show('drill: geth executes every block, and gets the same state', 0, () =>
-      drillVerb(shell, { node: CHAIN_NODE, binary }),
+      drillVerb(cli, { node: CHAIN_NODE, binary }),
     );
   }
-  for (const line of noGethText()) shell.note(line);
+  for (const line of noGethText()) cli.note(line);
   return undefined;
 }
 

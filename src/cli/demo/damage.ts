@@ -4,46 +4,42 @@ import { join } from 'node:path';
 import { toSlot } from '../../core/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runBackup } from '../../features/backup/run-backup.ts';
-import { getNode, loadConfig } from '../../features/shared/config.ts';
+import { getNode } from '../../features/shared/config.ts';
 import { prepareNode } from '../../features/shared/nodes.ts';
-import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { createFolderVault } from '../../local/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
 import type { CliContext, CommandResult } from '../command.ts';
+import { verifyVerb } from '../commands/verify-sets.ts';
+import { loadContext } from '../context.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
+import type { Damage } from './results.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
 
-/** The damage to a vault, and the findings of `verify`. */
-export interface Damage {
-  readonly what: string;
-  readonly found: CommandResult;
-}
-
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
-export async function flippedBit({ shell }: DemoWorld): Promise<Damage> {
+export async function flippedBit({ cli }: DemoWorld): Promise<Damage> {
   return inScratch(async (vault) => {
-    await cp(join(shell.cwd, DEMO_FILES.vault), vault, { recursive: true });
+    await cp(join(cli.cwd, DEMO_FILES.vault), vault, { recursive: true });
     const { manifest } = await findSet(createFolderVault(vault), 'latest');
     const [artifact] = manifest.value.components.find(({ role }) => role === 'participant')?.artifacts ?? [];
     if (artifact === undefined) throw new TypeError('the set has no participant');
     const at = Math.floor(artifact.size / 2);
     await flip(join(vault, artifact.key), at);
-    return { what: `one bit of byte ${at} of ${artifact.key}`, found: await proved(shell, vault) };
+    return { what: `one bit of byte ${at} of ${artifact.key}`, found: await proved(cli, vault) };
   });
 }
 
 /**
- * Captures a set in the wrong order while the app continues to work, like a tool that does not know the order. The seal
- * itself finds no error.
+ * Captures a set in the wrong order while the app keeps writing, like a tool that ignores the order. Sealing
+ * succeeds, and `verify` must find the violation.
  */
-export async function reversedPair({ shell, network, dumper = PG_DUMP }: DemoWorld): Promise<Damage> {
+export async function reversedPair({ cli, network, dumper = PG_DUMP }: DemoWorld): Promise<Damage> {
   return inScratch(async (vault) => {
-    const loaded = await loadConfig(shell);
-    const elsewhere = { ...loaded, config: { ...loaded.config, vault: { folder: vault } } };
-    const prepared = await prepareNode(elsewhere, getNode(loaded.config, VALIDATOR_NODE));
-    const { clock, env, signal } = shell;
+    const ctx = await loadContext(cli);
+    const elsewhere = { ...ctx, config: { ...ctx.config, vault: { folder: vault } } };
+    const prepared = await prepareNode(elsewhere, getNode(ctx.config, VALIDATOR_NODE));
+    const { clock, env, signal } = cli;
     const later: Dumper['dump'] = async (...dump) => {
       await network.load.waitForOffset(network.load.ingested + 1n);
       return dumper.dump(...dump);
@@ -51,7 +47,7 @@ export async function reversedPair({ shell, network, dumper = PG_DUMP }: DemoWor
     const world = { clock, env, signal, onCapture: () => {}, protocolNamed: believed };
     const request = { slot: toSlot(clock.now()), reason: 'manual' } as const;
     await runBackup(elsewhere, prepared, request, { ...world, dumper: { ...dumper, dump: later } });
-    return { what: 'the participant first, then the app', found: await proved(shell, vault) };
+    return { what: 'the participant first, then the app', found: await proved(cli, vault) };
   });
 }
 
@@ -60,8 +56,8 @@ const believed = (name: string): Protocol => {
   return { ...real, order: real.order.map(([before, after]) => [after, before] as const), laws: [] };
 };
 
-const proved = (shell: CliContext, vault: string): Promise<CommandResult> =>
-  verifyVerb(shell, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
+const proved = (cli: CliContext, vault: string): Promise<CommandResult> =>
+  verifyVerb(cli, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
 
 async function inScratch<T>(work: (vault: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-demo-'));

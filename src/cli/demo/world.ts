@@ -1,5 +1,6 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { getMemberPrefix } from '../../core/names.ts';
 import type { Dumper } from '../../features/backup/capture/database-capture.ts';
 import { generateAgeIdentity } from '../../io/age.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
@@ -11,6 +12,7 @@ import { findAnvil } from './network/anvil.ts';
 import { type DemoChain, startDemoChain } from './network/chain.ts';
 import {
   APP_URL_VARIABLE,
+  DEMO_NETWORK,
   GENESIS_FILE,
   PARTICIPANT_URL_VARIABLE,
   renderDemoConfig,
@@ -35,27 +37,32 @@ export const DEMO_FILES = {
   identity: `${DEMO_FOLDER}/identity.txt`,
 } as const;
 
+export const folderOf = (member: string): string => `${DEMO_FOLDER}/members/${member}`;
+
+/** The folder of a member's files: a vault of its own. */
+export const shareOf = (member: string): string => `${folderOf(member)}/${getMemberPrefix(DEMO_NETWORK, member)}`;
+
 /** A running toy validator, a chain, and a config for their backup. */
 export interface DemoWorld {
   readonly network: DemoNetwork;
-  /** Undefined if npm has installed no node for it. */
+  /** Undefined if the anvil package is not installed. */
   readonly chain?: DemoChain;
-  /** The shell for verbs, with the demo's config and secrets. */
-  readonly shell: CliContext;
+  /** The context for commands, with the demo's config and secrets. */
+  readonly cli: CliContext;
   /** Used if there is no `pg_dump`. */
   readonly dumper?: Dumper;
   stop(): Promise<void>;
 }
 
-/** Enough to show progress, but not more than a minute in all. */
+/** The toy validator's size and write rate: enough to show progress, while the demo takes about a minute. */
 const LOAD = { postgres: { megabytes: 32, updatesPerSecond: 100 }, pglite: { megabytes: 1, updatesPerSecond: 50 } };
 
-/** Replaces the files of an earlier demo. The caller stops the world. Without PostgreSQL it uses PGlite. */
-export async function startDemoWorld(shell: CliContext, withoutPostgres: boolean): Promise<DemoWorld> {
-  const folder = join(shell.cwd, DEMO_FOLDER);
-  const recipient = await emptyFolder(shell, folder);
-  const engine = withoutPostgres ? await startPgliteEngine() : await startEngine(shell);
-  const network = await startDemoNetwork({ engine, ...LOAD[engine.kind], now: () => shell.clock.now() });
+/** Starts the toy validator and the chain, on PGlite if PostgreSQL is missing. Deletes an earlier demo's files. */
+export async function startDemoWorld(cli: CliContext, withoutPostgres: boolean): Promise<DemoWorld> {
+  const folder = join(cli.cwd, DEMO_FOLDER);
+  const recipient = await emptyFolder(cli, folder);
+  const engine = withoutPostgres ? await startPgliteEngine() : await startEngine(cli);
+  const network = await startDemoNetwork({ engine, ...LOAD[engine.kind], now: () => cli.clock.now() });
   let chain: DemoChain | undefined;
   const stop = async () => {
     try {
@@ -65,8 +72,8 @@ export async function startDemoWorld(shell: CliContext, withoutPostgres: boolean
     }
   };
   try {
-    chain = await startChain(shell, join(folder, GENESIS_FILE));
-    await writeFile(join(shell.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
+    chain = await startChain(cli, join(folder, GENESIS_FILE));
+    await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
   } catch (error) {
     await stop();
     throw error;
@@ -74,13 +81,13 @@ export async function startDemoWorld(shell: CliContext, withoutPostgres: boolean
   return {
     network,
     stop,
-    shell: configured(shell, network),
+    cli: configured(cli, network),
     ...(chain && { chain }),
     ...(engine.kind === 'pglite' ? { dumper: pgliteDumper(engine, network) } : {}),
   };
 }
 
-/** Writes new keys for this demo. Resolves to the recipient. */
+/** Empties the demo's folder and generates new keys in it. Resolves to the age recipient. */
 async function emptyFolder({ cwd }: CliContext, folder: string): Promise<string> {
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -90,10 +97,10 @@ async function emptyFolder({ cwd }: CliContext, folder: string): Promise<string>
   return recipient;
 }
 
-const configured = (shell: CliContext, network: DemoNetwork): CliContext => ({
-  ...shell,
-  flags: { ...shell.flags, config: DEMO_FILES.config },
-  env: { ...shell.env, ...secretsOf(network) },
+const configured = (cli: CliContext, network: DemoNetwork): CliContext => ({
+  ...cli,
+  flags: { ...cli.flags, config: DEMO_FILES.config },
+  env: { ...cli.env, ...secretsOf(network) },
 });
 
 async function startChain({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {

@@ -1,5 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { Interrupted } from '../exit-codes.ts';
+import { LedgerholdError } from '../../core/errors.ts'; import { toErrorCode } from '../../features/shared/error-code.ts';
+import { Interrupted } from '../../features/shared/interrupted.ts';
 
 /** An error for a person: its message, causes and remedy. */
 export function formatFailure(error: unknown, exit: number): string[] {
@@ -30,7 +30,7 @@ export function toFailureJson(error: unknown): { code: string; error: object } {
   const because = listCauses(error);
   const problems = error instanceof Error && 'problems' in error ? { problems: error.problems } : {};
   return {
-    code: name.replace(/(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])/g, '_').toUpperCase(),
+    code: toErrorCode(name),
     error: { name, message, remedy, ...(because.length === 0 ? {} : { because }), ...problems },
   };
 }

@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { CliContext } from '../../cli/command.ts';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
@@ -17,8 +16,9 @@ import { readTextFile } from '../../io/text-file.ts';
 import { createKeyFileSigner } from '../../local/key-file-signer.ts';
 import { resolveUserPath } from './paths.ts';
 
-/** A valid config. Nothing in it was called or resolved yet. */
+/** A valid config. Loading it contacts nothing and reads no secret. */
 export interface LoadedConfig {
+  /** The path as the user gave it. */
   readonly configFile: string;
   readonly configText: string;
   readonly config: Config;
@@ -29,15 +29,16 @@ export interface LoadedConfig {
 
 export const UnknownNode = defineError('UnknownNode', 'usage');
 
-/** The config needs something that this version, or this verb, does not support. */
+/** The config needs something that this version, or this command, does not support. */
 export const NotSupportedYet = defineError('NotSupportedYet', 'usage');
 
-/** Rejects with `ConfigMissing` or `ConfigInvalid`. */
+/** Reads and validates a config file. Secrets are later read from `env`. Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadConfig(
-  { flags, cwd, env }: Pick<CliContext, 'flags' | 'cwd' | 'env'>,
+  configFile: string,
+  { cwd, env }: { readonly cwd: string; readonly env: SecretSources['env'] },
   parse: (file: string, text: string) => Config = parseConfig,
 ): Promise<LoadedConfig> {
-  const file = resolveUserPath(cwd, flags.config);
+  const file = resolveUserPath(cwd, configFile);
   const bytes = await readFile(file).catch((cause: unknown) => {
     const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
@@ -50,15 +51,8 @@ export async function loadConfig(
     // Loads the AWS SDK only if it is needed.
     secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
   };
-  return { configFile: flags.config, configText: text, config: parse(flags.config, text), path, secrets };
+  return { configFile, configText: text, config: parse(configFile, text), path, secrets };
 }
-
-/** Like `loadConfig`, but undefined if there is no config. */
-export const loadedIfThere = (shell: Pick<CliContext, 'flags' | 'cwd' | 'env'>): Promise<LoadedConfig | undefined> =>
-  loadConfig(shell).catch((error: unknown) => {
-    if (error instanceof ConfigMissing) return undefined;
-    throw error;
-  });
 
 /** The named node, or the only one. Throws `UnknownNode`. */
 export function getNode({ nodes }: Config, name: string | undefined): AnyNode {

@@ -1,4 +1,3 @@
-import type { CliContext } from '../../cli/command.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -29,7 +28,7 @@ export interface CommandOptions extends VaultAccess {
 }
 
 /** What every use case gets from its caller. Enough for those that need neither a config nor a vault. */
-export interface BaseContext extends CliContext {
+export interface BaseContext {
   /** Who acts, such as the system's user. Records in the vault name them. */
   readonly actor: string;
   readonly clock: Clock;

@@ -1,6 +1,4 @@
 import { fileURLToPath } from 'node:url';
-import type { CliContext } from '../../cli/command.ts';
-import { ConfigMissing } from '../../config/missing.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
@@ -8,27 +6,9 @@ import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts'
 import { assertMounted, recordMountPoint } from '../../local/mounted.ts';
 import { probeDisk } from '../../local/probe-disk.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { type LoadedConfig, loadConfig } from './config.ts';
+import { type LoadedConfig } from './config.ts';
 import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
-
-export { VAULT_OPTION } from '../../cli/options.ts';
-
-/** For verbs that also work without a config. */
-export interface VaultFlag {
-  readonly vault?: string;
-}
-
-/** The vault of `--vault`, else the config's. */
-export async function vaultMeant(shell: CliContext, { vault }: VaultFlag): Promise<Vault> {
-  if (vault !== undefined) return openVault(parseVaultLocation(vault, shell.cwd), (path) => path);
-  const { config, path } = await loadConfig(shell).catch((error: unknown) => {
-    if (!(error instanceof ConfigMissing)) throw error;
-    const remedy = 'Name it with --config FILE, or give the vault and its public key: --vault URL --public-key FILE.';
-    throw new ConfigMissing(error.message, remedy, { cause: error.cause });
-  });
-  return openVault(config.vault, path);
-}
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
 export async function openVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
@@ -69,12 +49,13 @@ export async function probeVaultLocation(
 
 /** The vault of a plan. If the config has the same vault, uses the config's settings for it. */
 export async function openPlanVault(
-  { cwd }: Pick<CliContext, 'cwd'>,
-  { config, path }: LoadedConfig,
+  { config, path, resolvePath }: LoadedConfig & { readonly resolvePath: (path: string) => string },
   plan: { readonly vault: string },
 ): Promise<Vault> {
   const configured = await openVault(config.vault, path);
-  return configured.url === plan.vault ? configured : openVault(parseVaultLocation(plan.vault, cwd), (each) => each);
+  return configured.url === plan.vault
+    ? configured
+    : openVault(parseVaultLocation(plan.vault, resolvePath('.')), (each) => each);
 }
 
 /** Opens a vault for deleting. Only retention needs this. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Interrupted } from '../../../src/cli/exit-codes.ts';
+import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
 import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
 import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';

@@ -254,7 +254,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
           await client.end();
           isFinished = true;
         },
-        /1 rows were changed/,
+        /1 row was changed/,
       ],
     ])(
       'makes no set if a writer comes while RDS makes the snapshot, and %s',

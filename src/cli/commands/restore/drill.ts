@@ -4,7 +4,7 @@ import type { DrillResult } from '../../../features/restore/drill/drill-set.ts';
 import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts';
 import { type DrillRequest, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
 import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
-import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from '../../../features/restore/settings.ts';
+import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { createBaseContext, loadVaultContext } from '../../context.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { ExtractJson, extractComponent } from '../../../features/restore/extract.ts';
 import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
-import { BINARY_OPTION, GENESIS_OPTION } from '../../../features/restore/settings.ts';
+import { BINARY_OPTION, GENESIS_OPTION } from './client-options.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';

@@ -22,7 +22,7 @@ export async function plan(
   options: Options,
   overrides: Pick<BackupPlanRequest, 'dumper'> = {},
 ): Promise<CommandResult> {
-  const ctx = createContext(createBaseContext(cli), await loadConfig(cli, parseForPlan));
+  const ctx = createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseForPlan));
   const result = await planBackups(ctx, { ...options, ...overrides });
   return {
     exit: 0,

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { formatCount } from '../../../core/format-count.ts';
-import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts'; import { SyncStandbyJson } from './json.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
@@ -24,7 +24,7 @@ export interface StandbyPair {
 }
 
 export const syncStandby: LedgerCommand<MultiChainNode> = {
-  name: 'sync-standby',
+  name: 'sync-standby', schema: SyncStandbyJson,
   summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);

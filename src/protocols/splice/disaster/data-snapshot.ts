@@ -1,5 +1,5 @@
 import { toInstant } from '../../../core/names.ts';
-import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
+import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts'; import { DataSnapshotJson } from './json.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
 import { getValidatorApi } from './api.ts';
@@ -13,7 +13,7 @@ import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } 
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
  */
 export const dataSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'data-snapshot',
+  name: 'data-snapshot', schema: DataSnapshotJson,
   summary:
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [

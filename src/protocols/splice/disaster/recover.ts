@@ -3,7 +3,7 @@ import { describeAbsence, findIdentitiesAbsence } from '../../../core/sets/absen
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
-import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
+import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts'; import { RecoverJson } from './json.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
@@ -33,7 +33,7 @@ import { type PartyHint, resolvePartyHint } from './party-hint.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
-  name: 'recover',
+  name: 'recover', schema: RecoverJson,
   summary: 'if no database can be restored: the steps to onboard the validator again from its identities',
   options: [
     { flags: '--identity <file>', about: 'age identity that opens the identities; `kms` for what AWS KMS encrypted' },

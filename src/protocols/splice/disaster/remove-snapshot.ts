@@ -1,10 +1,10 @@
-import type { LedgerCommand } from '../../ledger-command.ts';
+import type { LedgerCommand } from '../../ledger-command.ts'; import { RemoveSnapshotJson } from './json.ts';
 import type { SpliceNode } from '../schema.ts';
 import { listRemovableSnapshots } from './records.ts';
 
 /** Retention never removes a data snapshot, because only the operator knows when the validator has started from it. */
 export const removeSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'remove-snapshot',
+  name: 'remove-snapshot', schema: RemoveSnapshotJson,
   summary: 'remove a state that data-snapshot has stored from the vault, when the validator runs again',
   options: [{ flags: '--at <time>', about: 'the confirmed time of the state', isRequired: true }],
   run: async (node, { options, records, now }) => {

@@ -7,7 +7,7 @@ import type {
   LedgerCommandOptions,
   LedgerCommandPorts,
   LedgerCommandResult,
-} from '../../ledger-command.ts';
+} from '../../ledger-command.ts'; import { RollForwardJson } from './json.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -18,7 +18,7 @@ import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts
 
 /** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
 export const rollForward: LedgerCommand<SpliceNode> = {
-  name: 'roll-forward',
+  name: 'roll-forward', schema: RollForwardJson,
   summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
   options: [
     { flags: '--successor <id>', about: 'the new physical synchronizer, if the Scan in the config does not name it' },

@@ -1,12 +1,12 @@
-import type { CliContext, CommandResult } from '../../cli/command.ts';
-import { loadVaultContext } from '../../cli/context.ts';
-import { createFileTracker } from '../../cli/render/chain/verify-progress.ts';
-import { formatVerifyResult } from '../../cli/render/verify.ts';
-import { STATUS_CODES } from '../../cli/status-codes.ts';
-import type { VaultAccess } from '../shared/context.ts';
-import { UsageError } from '../shared/usage-error.ts';
-import { toVerifyJson, VerifyJson } from './backups-json.ts';
-import { type VerifyMode, type VerifyRequest, verifyBackups } from './verify-backups.ts';
+import type { CliContext, CommandResult } from '../command.ts';
+import { loadVaultContext } from '../context.ts';
+import { createFileTracker } from '../render/chain/verify-progress.ts';
+import { formatVerifyResult } from '../render/verify.ts';
+import { STATUS_CODES } from '../status-codes.ts';
+import type { VaultAccess } from '../../features/shared/context.ts';
+import { UsageError } from '../../features/shared/usage-error.ts';
+import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts';
+import { type VerifyMode, type VerifyRequest, verifyBackups } from '../../features/verify/verify-backups.ts';
 
 export interface VerifyFlags extends VaultAccess, Omit<VerifyRequest, 'sets' | 'mode' | 'trackFiles'> {
   readonly all?: boolean;

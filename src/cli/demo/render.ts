@@ -1,14 +1,10 @@
-import type { Finding } from '../../core/proof.ts';
+import { formatCount } from '../../core/format-count.ts';
 import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
-import type { SetReport } from '../../vault/verify/verify.ts';
-import type { Shown } from '../commands/demo.ts';
-import type { ChainShown } from '../demo/chain.ts';
-import type { Damage } from '../demo/damage.ts';
-import { shareOf } from '../demo/members.ts';
-import { ANVIL_PACKAGE } from '../demo/network/anvil.ts';
-import { CHAIN_NODE } from '../demo/network/config.ts';
-import type { RestoreShown } from '../demo/restore.ts';
-import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from '../demo/world.ts';
+import { ANVIL_PACKAGE } from './network/anvil.ts';
+import { CHAIN_NODE } from './network/config.ts';
+import type { ChainShown, Damage, RestoreShown, Shown } from './results.ts';
+import { violationsOf } from './results.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoWorld, shareOf } from './world.ts';
 
 export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
   const databases =
@@ -19,11 +15,11 @@ export function worldText({ network: { engine, who, oauth, endpoint }, chain }: 
     ...formatTable([
       ['  databases', databases],
       ['  participant', who.id],
-      ['  validator', `${endpoint.url} (a stand-in that answers as Splice’s API says)`],
-      ['  OAuth2', `${oauth.issuer} (a stand-in for an identity provider)`],
+      ['  validator', `${endpoint.url} (a mock of Splice’s API)`],
+      ['  OAuth2', `${oauth.issuer} (a mock identity provider)`],
       ['  chain', chain === undefined ? NO_CHAIN : nodesText(chain)],
     ]),
-    '  The validator is a toy. Backup, proof and restore are the real ones.',
+    '  The validator is a toy. Backup, verification and restore are the real ones.',
   ];
 }
 
@@ -74,56 +70,6 @@ export const damageText = ({ what, found }: Damage): string[] => [
   ...violationsOf(found).map((text) => `  found: ${text}`),
 ];
 
-/** The violations that `verify` has found. */
-function violationsOf({ data: nouns }: Damage['found']): string[] {
-  const { sets, findings } = nouns as { sets: readonly SetReport[]; findings: readonly Finding[] };
-  const all = [...findings, ...sets.flatMap((set) => set.findings)];
-  return all.filter(({ level }) => level === 'violation').map(({ text }) => text);
-}
-
-export function demoNouns({
-  backup,
-  verify,
-  flipped,
-  reversed,
-  drill,
-  chain,
-  restore,
-  milliseconds,
-}: Shown): Record<string, unknown> {
-  return {
-    backup: backup.data,
-    verify: verify.data,
-    drill: drill.data,
-    flipped: { what: flipped.what, violations: violationsOf(flipped.found) },
-    reversed: { what: reversed.what, violations: violationsOf(reversed.found) },
-    chain: chain === undefined ? null : chainNouns(chain),
-    restore: restore === undefined ? null : restoreNouns(restore),
-    files: DEMO_FILES,
-    milliseconds: Math.round(milliseconds),
-  };
-}
-
-const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainShown): Record<string, unknown> => ({
-  first: first.data,
-  stalled: stalled.data,
-  second: second.data,
-  verify: verify.data,
-  drill: drill?.data ?? null,
-  members: {
-    away: members.away.data,
-    whole: members.whole.data,
-    verified: Object.fromEntries(Object.entries(members.verified).map(([member, { code }]) => [member, code])),
-  },
-});
-
-const restoreNouns = ({ plan, apply, damage, offsets }: RestoreShown): Record<string, unknown> => ({
-  damage,
-  plan: plan.data,
-  apply: apply.data,
-  offsets: Object.fromEntries(Object.entries(offsets).map(([name, offset]) => [name, String(offset)])),
-});
-
 export function demoText({ backup, verify, flipped, reversed, drill, chain, restore, milliseconds }: Shown): string[] {
   const { set, bytes, verdict } = backup.data as { set: string; bytes: number; verdict: string };
   const { rtoMilliseconds } = drill.data as { rtoMilliseconds: number };
@@ -166,11 +112,10 @@ function chainText({ second, stalled, verify, drill }: ChainShown): string {
 
 function membersText({ members: { verified, away } }: ChainShown): string {
   const proven = Object.entries(verified).map(([member, { code }]) => `${member} ${code}`);
-  return `one was away (exit ${away.exit}) and caught up, one joined late; verified by each: ${proven.join(', ')}`;
+  return `one was unavailable (exit ${away.exit}) and caught up, one joined late; verified by each: ${proven.join(', ')}`;
 }
 
 const restoreText = ({ offsets: { lost, restored, reached } }: RestoreShown): string =>
   `tables dropped at offset ${lost}; the node was restored to ${restored}, as in the set, and has reached ${reached}`;
 
-const count = (violations: readonly string[]): string =>
-  violations.length === 1 ? '1 violation, exit 1' : `${violations.length} violations, exit 1`;
+const count = (violations: readonly string[]): string => `${formatCount(violations.length, 'violation')}, exit 1`;
