@@ -9,7 +9,15 @@ import type { Json } from '../shared/json.ts';
 import type { ApplyResult } from './apply/targets/results.ts';
 
 const Texts = z.array(z.string());
-const names = z.strictObject({ database: z.string(), beside: z.string(), keptAs: z.string() });
+
+/** The plan's target, with the names that the restore would use now. */
+const names = z.strictObject({
+  kind: z.literal('database').optional(),
+  server: z.string().optional(),
+  database: z.string(),
+  beside: z.string(),
+  keptAs: z.string(),
+});
 
 const DatabasePreview = z.strictObject({
   component: z.string(),
