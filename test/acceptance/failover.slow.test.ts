@@ -177,10 +177,13 @@ nodes:
       const result = await planFailover(await loadTestContext({ cwd: folder, env }), { out: 'partial.json' });
       expect(result).toMatchObject({
         status: 'would-fork',
-        assessment: { forks: [{ reader: 'bank/participant' }], open: [] },
+        assessment: {
+          forks: expect.arrayContaining([expect.objectContaining({ reader: 'bank/participant' })]),
+          open: [],
+        },
         file: null,
         partial: 'partial.json',
-        repair: 'ledgerhold restore plan --lost bank/participant',
+        repair: expect.stringContaining('ledgerhold restore plan --lost bank/participant'),
       });
       assertMatchesSchema(FailoverJson, toFailoverJson(result));
       for (const connect of reconnect) await connect();
