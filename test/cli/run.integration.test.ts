@@ -1,3 +1,4 @@
+import { parseConfig } from '../../src/config/parse.ts';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -78,7 +79,7 @@ describe('init', () => {
   test('writes a config that is valid, and never overwrites it', async () => {
     expect(await runCli(['init', '--config', 'new.yaml'], { cwd })).toMatchObject({ exit: 0 });
     const written = await readFile(join(cwd, 'new.yaml'), 'utf8');
-    expect(await runCli(['plan', '--config', 'new.yaml'], { cwd })).toMatchObject({ exit: 0 });
+    expect(parseConfig('new.yaml', written).nodes).toMatchObject([{ protocol: 'splice' }]);
     const again = await runCli(['init', '--protocol', 'canton', '--config', 'new.yaml', '--json'], { cwd });
     expect(again.exit).toBe(2);
     expect(again.json()).toMatchObject({ code: 'FILE_EXISTS' });

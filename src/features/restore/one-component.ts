@@ -27,7 +27,7 @@ export interface ComponentSource {
 /** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
 export async function openComponent(ctx: VaultContext, source: ComponentSource, component: string) {
   const vault = await ctx.openVault();
-  const selection = await withOwnNode(ctx, { ...source, ...ctx.access }, await listVaultNodes(vault));
+  const selection = await withOwnNode(ctx, source, await listVaultNodes(vault));
   const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
   const selected = await selectSet(ctx, selection, options);
   const set = await resolveAbsence(ctx, selected, { component, isNamed: source.set !== undefined }, options);

@@ -78,7 +78,7 @@ describe('a database on a volume is warned of', () => {
     const prepared = { ...nodeAt('192.0.2.8'), node } as unknown as PreparedNode;
     return nodeWarnings(loaded({ vault: { folder: '/tmp' }, nodes: [node, ...others] }), prepared, []);
   };
-  const noCopy = expect.stringMatching(/^of participant the vault has no data/);
+  const noCopy = expect.stringMatching(/^the vault has no data of participant/);
 
   test('because the vault has no copy of it', async () => {
     expect(await warned(nodeOn('node-2', 'data-2'))).toEqual([noCopy]);

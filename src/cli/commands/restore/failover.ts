@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { planFailover } from '../../../features/restore/failover.ts';
 import { FailoverJson, toFailoverJson } from '../../../features/restore/plan/failover/json.ts';
-import { type FencedFlags, statementOf, withFenced } from '../../../features/restore/plan/statement.ts';
+import { createStatement } from '../../../features/restore/fence-statement.ts'; import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatFailover } from '../../render/restore/failover.ts';
 
-interface FailoverFlags extends FencedFlags {
+interface FailoverFlags extends FenceFlags {
   readonly lost?: readonly string[];
   readonly out?: string;
   /** Inherited from `restore`, and refused here. */
@@ -22,7 +22,7 @@ const OUTCOMES = {
 } as const;
 
 export function defineFailover(command: Command, act: HandlerFactory): void {
-  withFenced(command.command('failover'))
+  addFenceOptions(command.command('failover'))
     .description('after the loss of a site: check that its standbys can take over without a fork, and plan it')
     .option(
       '--lost <part...>',
@@ -37,7 +37,7 @@ async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promis
     throw new UsageError('--node and --only do not go with a failover', 'Name nodes or databases with --lost.');
   }
   const ctx = await loadContext(cli);
-  const result = await planFailover(ctx, { lost: flags.lost, out: flags.out, statement: statementOf(flags) });
+  const fenced = toFenceConfirmation(flags); const result = await planFailover(ctx, { lost: flags.lost, out: flags.out, statement: fenced && createStatement(ctx, fenced) });
   return {
     ...OUTCOMES[result.status],
     data: toFailoverJson(result),
