@@ -11,8 +11,6 @@ import type { SourceMap } from './source-map.ts';
 import { type Path, type Problem } from './source-map.ts';
 import { type ConfiguredComponent, findQuiesceProblems, findTopologyProblems, getQuiesceSupport } from './topology.ts';
 
-export type { ConfiguredComponent } from './topology.ts';
-
 /** Converts a configured component to the form used in a run's input. */
 export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
   component: ComponentName.parse(component),

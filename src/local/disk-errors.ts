@@ -4,8 +4,6 @@ import { getErrorCode } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 import { VaultUnavailable } from '../core/vault.ts';
 
-export { getErrorCode } from '../core/errors.ts';
-
 const DISK_FULL_CODES: readonly string[] = ['ENOSPC', 'EDQUOT'];
 
 /** The remedy for each error code of a file system. */

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import { planFailover } from '../../src/features/restore/failover.ts';
 import { FailoverJson, toFailoverJson } from '../../src/features/restore/plan/failover/json.ts';
-import { reserveFreePorts } from '../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
 import { processes, soon } from '../support/processes.ts';
 
 /** The seconds have our process id in them: other runs on this machine start the same programs. */
@@ -29,7 +29,7 @@ test('a program is asked to end, and has the time to put its data in order', asy
 
 test('a program ends with us, even if we are killed', async () => {
   const seconds = `4711.${process.pid}`;
-  const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/supervised-program.ts')}';
+  const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/process/supervised-program.ts')}';
     startSupervisedProgram(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });
     setInterval(() => {}, 1000);`;
   const us = spawn(process.execPath, ['--input-type=module', '-e', script]);

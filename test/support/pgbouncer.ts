@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
 import { describeWithPostgres } from './postgres.ts';
 import { soon } from './processes.ts';
 

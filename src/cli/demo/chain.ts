@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { ConsensusStalled } from '../../core/chain/chain.ts';
 import { findClient } from '../../features/restore/apply/chain/client.ts';
 import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
-import { startProgram } from '../../io/postgres/program.ts';
+import { startProgram } from '../../io/process/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { drillVerb } from '../commands/restore/drill.ts';

@@ -8,8 +8,6 @@ import type { Part, State } from './fit.ts';
 import { buildRestoredInstanceName, type RestorePlan } from './plan.ts';
 import type { LoggedServer, SelfHostedServer } from './server-steps.ts';
 
-export { formatIsoSeconds } from '../names.ts';
-
 /** A database in RDS, by its identifier. */
 export interface LogSource {
   readonly kind: SnapshotKind;

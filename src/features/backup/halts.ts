@@ -5,7 +5,7 @@ import { isSetNode } from '../../config/order.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import { runCommand } from '../../io/services/command.ts';
+import { runCommand } from '../../io/process/command.ts';
 import { isLocalHolderDead } from '../../local/holder.ts';
 import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';

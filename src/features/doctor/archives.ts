@@ -1,4 +1,4 @@
-import { formatIsoSeconds } from '../../core/restore/points.ts';
+import { formatIsoSeconds } from '../../core/names.ts';
 import { formatResets } from '../../core/restore/server-steps.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
@@ -44,7 +44,7 @@ async function checkArchive(
       fail(`${id}: ${versionProblem}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.'),
     ];
   const archiveProblems = await collectFindings(async () => {
-    const archive = await archiveOf(ctx, ctx, server);
+    const archive = await archiveOf(ctx, server);
     return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
   });
   return [...archiveProblems, ...checkRecoveryTarget(id, archiver)];

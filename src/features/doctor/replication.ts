@@ -10,7 +10,8 @@ import {
 import { detectRdsReplication, type RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
-import { openSession, type Session } from '../../io/postgres/sessions/session.ts';
+import { openSession } from '../../io/postgres/sessions/session.ts';
+import { type Session } from '../../io/postgres/sessions/session-port.ts';
 import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
 import type { Context, Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
+import { getErrorCode } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getErrorCode } from '../../local/disk-errors.ts';
 import { createKeyFile, createKeyFileSigner, KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
 import { endorseKey } from '../../vault/trust.ts';

@@ -21,7 +21,7 @@ export interface AddMemberRequest extends DestinationOptions {
 /** Registers or changes a member's destination and checks it. If only AWS can reach it, starts the check there. */
 export async function addMember(ctx: Context, request: AddMemberRequest): Promise<MemberResult> {
   const { member: id, deliver, again, chainFiles, ...options } = request;
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const reusesDestination = again === true && Object.keys(options).length === 0 && MemberId.safeParse(id).success;
   const previous = reusesDestination ? (await readMember(registry.vault, id))?.value.destination : undefined;
   const destination = previous ?? resolveDestination(ctx, id, options);

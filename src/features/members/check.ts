@@ -25,7 +25,7 @@ export interface MemberChecks {
 
 /** Tests the members' destinations. Rejects if a member is named and cannot be reached. */
 export async function checkMembers(ctx: Context, { member: id }: CheckMembersRequest): Promise<MemberChecks> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const { members, unreadable } = await selectMembers(registry, id);
   const registered = members.filter(({ destination }) => destination !== null);
   const deployed = await openDeployedDelivery(registry);

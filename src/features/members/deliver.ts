@@ -31,7 +31,7 @@ export type DeliverResult = DeliveryStarted | DeliveryFinished;
 
 /** Delivers the chain files that the members' receipts do not list yet. */
 export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
   if (only !== undefined && isOff(registry, only)) {
     const message = `${only.member} is disabled in the configuration (enabled: false)`;

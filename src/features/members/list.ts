@@ -19,7 +19,7 @@ export interface MemberList {
 
 /** Lists every member with its delivery progress. */
 export async function listMembers(ctx: Context): Promise<MemberList> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const { statuses, unreadable, lost: warnings } = await lookAtMembers(registry.vault);
   const isDamaged = unreadable.length > 0 || warnings.length > 0;
   const known = new Set([...statuses.map(({ member }) => String(member.member)), ...unreadable.map(({ id }) => id)]);

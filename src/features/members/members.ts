@@ -6,7 +6,7 @@ import { claimVaultFormat } from '../../vault/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import type { BaseContext } from '../shared/context.ts';
+import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { createDestinationOpener } from './open-destination.ts';
@@ -18,20 +18,18 @@ export interface OpenRegistry extends CheckPorts {
 }
 
 /** Opens the config's vault for writing, and initializes it if it is new. */
-export async function openRegistry(
-  { actor, clock, signal }: Pick<BaseContext, 'actor' | 'clock' | 'signal'>,
-  loaded: LoadedConfig,
-): Promise<OpenRegistry> {
-  const { config, path } = loaded;
+export async function openRegistry(ctx: Context): Promise<OpenRegistry> {
+  const { actor, clock, signal } = ctx;
+  const { config, path } = ctx;
   const vault = await openWritableVault(config.vault, path);
   await claimVaultFormat(vault, config.network);
   return {
-    loaded,
+    loaded: ctx,
     vault,
     clock,
     signal,
     network: config.network,
-    destinationOf: await createDestinationOpener(loaded, clock),
+    destinationOf: await createDestinationOpener(ctx, clock),
     by: `${actor}@${hostname()}`,
   };
 }

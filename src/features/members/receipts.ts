@@ -32,7 +32,7 @@ export interface MemberReceipts {
 
 /** Reads a member's signed delivery receipts and read-back proofs, oldest first. Rejects with `NotADocument`. */
 export async function exportReceipts(ctx: Context, request: ReceiptsRequest): Promise<MemberReceipts> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const { vault } = registry;
   const { member } = await requireMember(registry, request.member);
   const receipts = (await Array.fromAsync(readDeliveryReceipts(vault, member))).reverse();

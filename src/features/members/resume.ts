@@ -9,7 +9,7 @@ import { applyAction, enableDeliveries, type MemberRequest } from './update.ts';
 
 /** Ends a suspension and makes the member a backup target, if a check of its destination passes. */
 export async function resumeMember(ctx: Context, request: MemberRequest): Promise<MemberResult> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const member = await requireMember(registry, request.member);
   const deployed = await openDeployedDelivery(registry);
   if (deployed?.serves(member) === true) return resumeOnAws(registry, deployed, member);

@@ -24,7 +24,7 @@ export interface MemberSettingsRequest extends MemberRequest {
 /** Changes the settings that a member can also change through the API. On AWS, starts a delivery if one is due. */
 export async function changeMemberSettings(ctx: Context, request: MemberSettingsRequest): Promise<MemberResult> {
   const { target, chains, chainFiles } = request;
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const before = await requireMember(registry, request.member);
   await assertKnownChains(registry, chains ?? []);
   const member = await applyAction(registry, before, {
@@ -54,7 +54,7 @@ export interface SuspendMemberRequest extends MemberRequest {
 /** Stops a member's deliveries until an operator resumes them. */
 export async function suspendMember(ctx: Context, request: SuspendMemberRequest): Promise<MemberResult> {
   assertValidReason(request.reason);
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const member = await requireMember(registry, request.member);
   const fault = {
     name: SUSPENDED_BY_HAND,
@@ -72,7 +72,7 @@ export function assertValidReason(reason: string | undefined): void {
 
 /** Records that a member has left. It keeps the files that it has. */
 export async function removeMember(ctx: Context, request: MemberRequest): Promise<MemberResult> {
-  const registry = await openRegistry(ctx, ctx);
+  const registry = await openRegistry(ctx);
   const member = await requireMember(registry, request.member);
   return toMemberResult(registry, await applyAction(registry, member, { what: 'leave' }));
 }

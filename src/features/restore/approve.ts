@@ -33,7 +33,7 @@ export async function approveRestore(
 ): Promise<{ readonly approval: RestoreEntry }> {
   const by = formatStatement({ by: `${ctx.actor} on ${hostname()}`, ...(because !== undefined && { because }) });
   const options = {
-    vault: await openPlanVault(ctx, ctx, plan),
+    vault: await openPlanVault(ctx, plan),
     publicKeys: await ctx.readTrustedKeys(),
     protocolNamed: createProtocolLookup(getNode(ctx.config, plan.node)),
     clock: ctx.clock,

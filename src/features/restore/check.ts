@@ -51,9 +51,9 @@ async function checkAfterFailover(
   const promotedBy = ctx.clock.now().getTime();
   const result = await pollChecks(ctx, wait, async () => {
     const { promoted, ...comparison } = await checkFailover(ctx, plan, { toleranceSeconds, promotedBy });
-    await keepFailover(ctx, ctx, plan, promoted);
+    await keepFailover(ctx, plan, promoted);
     await recordFailoverMoves(ctx, plan, promoted);
-    if (getStatus(comparison) === 'fits') await recordFits(ctx, ctx, plan, comparison.readers);
+    if (getStatus(comparison) === 'fits') await recordFits(ctx, plan, comparison.readers);
     return comparison;
   });
   const { ahead = [], after = [] } = plan;
@@ -74,9 +74,9 @@ async function checkAfterRestore(
   return pollChecks(ctx, wait, async () => {
     const comparison = await checkNetwork(ctx, { ...plan, toleranceSeconds }, restores);
     if (getStatus(comparison) === 'fits') {
-      await keepServers(ctx, ctx, plan);
+      await keepServers(ctx, plan);
       const readers = staying.filter((id) => comparison.readers.includes(id));
-      await recordFits(ctx, ctx, plan, readers);
+      await recordFits(ctx, plan, readers);
     }
     await endNetworkRestore(ctx, plan, comparison);
     return comparison;

@@ -44,7 +44,7 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
   await warnOfMissingSecrets(ctx);
   const steps = await createSlotSteps(ctx);
   const alarms = await openAlarmBoard(ctx, nodes);
-  const serveMembers = createDeliveryRound({ open: () => openRegistry(ctx, ctx), ctx, alarms });
+  const serveMembers = createDeliveryRound({ open: () => openRegistry(ctx), ctx, alarms });
   const watchKeys = createKeyWatch(ctx, alarms);
   const ports: ServePorts = {
     steps,

@@ -1,16 +1,10 @@
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
-import {
-  type ConfiguredComponent,
-  findFirstConflict,
-  getComponents,
-  isChainNode,
-  toRunComponent,
-} from '../../config/order.ts';
+import { findFirstConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
 import { createProblem } from '../../config/problems.ts';
 import { omitSecretVariables, readSecret } from '../../config/secrets.ts';
 import { parseWithSourceMap } from '../../config/source-map.ts';
-import { getQuiesceSupport } from '../../config/topology.ts';
+import { type ConfiguredComponent, getQuiesceSupport } from '../../config/topology.ts';
 import { Slot } from '../../core/names.ts';
 import { parseUserTime } from '../../core/parse-time.ts';
 import { toSlot } from '../../core/schedule.ts';

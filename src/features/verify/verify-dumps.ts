@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { readDumpFile } from '../../io/postgres/dumps/dump-file.ts';
-import type { DumpReading } from '../../io/postgres/dumps/reader.ts';
+import type { DumpReading } from '../../io/postgres/dumps/reading.ts';
 import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';

@@ -1,6 +1,6 @@
 import { pipeline } from 'node:stream/promises';
 import { defineError } from '../../core/errors.ts';
-import { startProgram } from '../postgres/program.ts';
+import { startProgram } from '../process/program.ts';
 
 /** `tar` could not write all files. */
 export const NotUnpacked = defineError('NotUnpacked', 'external', (folder: string, why: string) => [

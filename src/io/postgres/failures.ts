@@ -1,4 +1,5 @@
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
+import type { ProgramEnd } from '../process/program.ts';
 import { type Connection, redactPassword } from './connection.ts';
 import {
   DatabaseNotReadable,
@@ -10,7 +11,6 @@ import {
   ToolOlderThanServer,
   WrongPassword,
 } from './errors.ts';
-import type { ProgramEnd } from './program.ts';
 import { quoteIdentifier } from './quote.ts';
 
 /** Recognises a failure by its SQLSTATE, or by libpq's English text if a program gives no code. */

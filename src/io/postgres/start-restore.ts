@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import type { LargeProgram, Program, ProgramEnd } from '../process/program.ts';
+import { startLargeProgram } from '../process/program.ts';
 import type { Connection } from './connection.ts';
 import { queryVersionViaCommand, serverVersion } from './dumps/tool.ts';
-import type { LargeProgram, Program, ProgramEnd } from './program.ts';
-import { startLargeProgram } from './program.ts';
 import {
   formatInstallRemedy,
   listToolFolders,

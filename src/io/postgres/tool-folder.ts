@@ -1,8 +1,8 @@
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { defineError } from '../../core/errors.ts';
+import { runProgram } from '../process/program.ts';
 import { listCachedToolFolders } from './packages/cache.ts';
-import { runProgram } from './program.ts';
 
 /** A program of PostgreSQL is missing, or has the wrong version. */
 export const NoPostgresTools = defineError('NoPostgresTools', 'usage');

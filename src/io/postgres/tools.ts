@@ -1,7 +1,6 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildConnectionString, type Connection } from './connection.ts';
 import {
   type Command,
   INHERITED_FILE,
@@ -10,7 +9,8 @@ import {
   type ProgramEnd,
   startLargeProgram,
   startProgram,
-} from './program.ts';
+} from '../process/program.ts';
+import { buildConnectionString, type Connection } from './connection.ts';
 import { requireToolFolder } from './tool-folder.ts';
 
 /** Lets `psql` write even if its user defaults to read-only transactions. */

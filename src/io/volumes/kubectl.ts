@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { tryParseJson } from '../../core/json.ts';
 import { toPrintableLine } from '../../core/printable.ts';
-import { runProgram } from '../postgres/program.ts';
+import { runProgram } from '../process/program.ts';
 import { KubectlFailed } from './errors.ts';
 
 export interface Cluster {

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { startAndWatchNode } from '../../../src/features/restore/drill/start-node.ts';
 import { createStepRunner, type DrillStep } from '../../../src/features/restore/drill/steps.ts';
-import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 
 const login = {
   host: '127.0.0.1',

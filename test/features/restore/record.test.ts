@@ -30,7 +30,7 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
     const [act, set, component = ''] = command.split(' ');
     const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;
     const databases = [{ component, database: component, keptAs: null }];
-    await keepRestore(ctx, ctx, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
+    await keepRestore(ctx, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
   }
   const entries = await Array.fromAsync(readRestoresNewestFirst(vault, 'bank'));
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);

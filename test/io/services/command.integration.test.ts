@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
-import { runCommand } from '../../../src/io/services/command.ts';
+import { runCommand } from '../../../src/io/process/command.ts';
 
 const place = { cwd: tmpdir(), env: { PATH: process.env['PATH'], GIVEN: 'yes' } };
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { type Invoice, type Lightningd, type Network, PUSHED_SAT, type Settlement } from './driver.ts';
 import { RealNode } from './real-node.ts';
 import { RegtestChain } from './regtest-chain.ts';

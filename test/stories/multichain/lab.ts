@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { CHAIN, type Driver, type Ended, locateFolder, type Machine } from './driver.ts';
 

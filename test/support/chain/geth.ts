@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { describe } from '@jest/globals';
 import { createGuardedHttp } from '../../../src/io/http.ts';
 import { createJsonRpcClient } from '../../../src/io/json-rpc.ts';
-import { startProgram } from '../../../src/io/postgres/program.ts';
+import { startProgram } from '../../../src/io/process/program.ts';
 import {
   reserveFreePorts,
   type SupervisedProgram,
   startSupervisedProgram,
-} from '../../../src/io/supervised-program.ts';
+} from '../../../src/io/process/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 export type GethVersion = '1.17.8' | '1.13.15';

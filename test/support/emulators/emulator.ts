@@ -6,7 +6,7 @@ import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
-import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 /** A running S3 server of one's own, with nothing in it. */

@@ -1,10 +1,10 @@
 import { link, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { getErrorCode, translateDiskErrors } from '../../../local/disk-errors.ts';
+import { translateDiskErrors } from '../../../local/disk-errors.ts';
 import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
 

@@ -1,6 +1,6 @@
 import { chmod, link, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { getErrorCode } from '../../../local/disk-errors.ts';
+import { getErrorCode } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { FileExists, FileNotWritten } from '../../shared/new-file.ts';

@@ -1,6 +1,7 @@
+import { formatIsoSeconds } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { formatIsoSeconds, OutsideLog, type ReadLogWindow } from '../../../core/restore/points.ts';
+import { OutsideLog, type ReadLogWindow } from '../../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../../core/restore/rds.ts';
 import {
   buildRestoreTags,

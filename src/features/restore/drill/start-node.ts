@@ -2,7 +2,7 @@ import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
 import { splitShellWords } from '../../../io/postgres/shell-words.ts';
-import { type ProgramGroup, startProgramGroup } from '../../../io/services/program-group.ts';
+import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunStep, StepOptions } from './steps.ts';
 

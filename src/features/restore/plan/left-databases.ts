@@ -4,8 +4,8 @@ import type { Vault } from '../../../core/vault.ts';
 import { getHoldsPrefix } from '../../../vault/layout.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { getNode, type LoadedConfig } from '../../shared/config.ts';
-import type { BaseContext } from '../../shared/context.ts';
+import { getNode } from '../../shared/config.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
 import { type FoundDatabase, findLeftDatabases } from '../apply/left-databases.ts';
 import { prepareStopped } from './prepare-stopped.ts';
 import { restoreSources } from './sources.ts';
@@ -18,15 +18,14 @@ export type Removable = FoundDatabase & { readonly remove: string };
  * drill. `unasked`: why the servers could not be queried.
  */
 export async function leftOnServers(
-  ctx: BaseContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   vault: Vault,
   last: StoredManifest | undefined,
 ): Promise<{ readonly answer: readonly Removable[]; readonly unasked?: string }> {
   if (last === undefined || !(await isAnyIn(vault, getHoldsPrefix(last.value.node)))) return { answer: [] };
   return askedOr(async () => {
-    const { node } = await prepareStopped(loaded, getNode(loaded.config, last.value.node), vault, last);
-    const sources = [...(await restoreSources(loaded, node)).values()];
+    const { node } = await prepareStopped(ctx, getNode(ctx.config, last.value.node), vault, last);
+    const sources = [...(await restoreSources(ctx, node)).values()];
     const found = await findLeftDatabases(last.value.node, sources, { environment: ctx.childEnv, vault });
     return found.map((each) => {
       const names = found.filter((other) => other === each || areFromSameRestore(other, each));

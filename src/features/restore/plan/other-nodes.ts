@@ -5,7 +5,6 @@ import { listAffectedParts } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { checkNetwork } from './check/network.ts';
 import { configuredParts, listInvariants } from './parts.ts';
@@ -34,7 +33,6 @@ export interface Misfit {
  */
 export async function misfitsOf(
   ctx: Context,
-  _config: LoadedConfig,
   planned: PlannedChoices,
   verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
 ): Promise<Misfit[]> {
@@ -88,11 +86,7 @@ const isCertainConflict = ({ kind }: StateConflict, side: 'lower' | 'upper'): bo
  * Lists the pairs that would fork after a restore is undone. Only warns if they cannot be compared, because the
  * databases are already renamed.
  */
-export async function forksAfterUndo(
-  ctx: Context,
-  _config: LoadedConfig,
-  plan: RestorePlan,
-): Promise<readonly string[]> {
+export async function forksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
   const { node, set, components } = plan;
   const choice = { kind: 'set', set } as const;
   const parts = components.map(({ component, role }) => {

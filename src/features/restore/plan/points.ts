@@ -21,7 +21,6 @@ import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -131,7 +130,7 @@ async function readSharedLog(
   const now = ctx.clock.now().getTime();
   const archived = part && archivedServer(part.config.components, part.component);
   if (part !== undefined && archived !== undefined) {
-    const [archive, clock] = await Promise.all([archiveOf(ctx, ctx, archived), measureServerClock(ctx, part)]);
+    const [archive, clock] = await Promise.all([archiveOf(ctx, archived), measureServerClock(ctx, part)]);
     for (const repo of archive.unusable)
       ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
     const planServer = async (at: number): Promise<SelfHostedServer> => ({
@@ -201,7 +200,6 @@ export function timeOf(text: string, timeZone: string): Date {
 /** Measures how many seconds each component's log is behind. Only for databases with a log in RDS or in an archive. */
 export async function behindByLog(
   ctx: Context,
-  _config: LoadedConfig,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   return askedOr(async () => {
@@ -213,7 +211,7 @@ export async function behindByLog(
     for (const component of Object.keys(node.components)) {
       const server = archivedServer(node.components, component);
       if (server === undefined) continue;
-      const { to } = await archiveOf(ctx, ctx, server);
+      const { to } = await archiveOf(ctx, server);
       behind[component] = Math.max(0, Math.round((ctx.clock.now().getTime() - to) / 1000));
     }
     return behind;

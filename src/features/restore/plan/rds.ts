@@ -27,7 +27,6 @@ export const lookAtLog: ReadLogWindow = async (source) =>
 /** The ports for a restore of snapshots. */
 export function snapshotPorts(
   ctx: Context,
-  _config: LoadedConfig,
   { node }: PreparedNode,
 ): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
   return {

@@ -15,7 +15,7 @@ import {
   recordRestore,
 } from '../../../vault/restores.ts';
 import { type LoadedConfig, openSigner } from '../../shared/config.ts';
-import type { BaseContext } from '../../shared/context.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
 
@@ -24,8 +24,7 @@ import type { Promoted } from './failover/check.ts';
  * the databases have changed by then.
  */
 export async function keepRestore(
-  ctx: BaseContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   vault: Vault,
   plan: RestorePlan,
   { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
@@ -34,7 +33,7 @@ export async function keepRestore(
     const newest = await newestAbout(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
     const at = Instant.parse(ctx.clock.now().toISOString());
-    await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: ctx.actor, by });
+    await recordRestore(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
   } catch (error) {
     warnUnrecorded(ctx, error);
   }
@@ -68,33 +67,27 @@ interface RecordedPart {
 }
 
 /** Records the servers that a person has restored from their archived logs. */
-export async function keepServers(ctx: BaseContext, loaded: LoadedConfig, plan: NetworkPlan): Promise<void> {
+export async function keepServers(ctx: Context, plan: NetworkPlan): Promise<void> {
   const at = ctx.clock.now().getTime();
   const restored = plan.parts.flatMap(({ node, component, choice }) =>
     choice.kind === 'time' && choice.set === undefined
       ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
       : [],
   );
-  await recordOnce(ctx, loaded, plan, 'restored', restored);
+  await recordOnce(ctx, ctx, plan, 'restored', restored);
 }
 
 /** Records the standbys that have taken over, because they may be missing events. */
-export async function keepFailover(
-  ctx: BaseContext,
-  loaded: LoadedConfig,
-  plan: FailoverPlan,
-  promoted: readonly Promoted[],
-): Promise<void> {
+export async function keepFailover(ctx: Context, plan: FailoverPlan, promoted: readonly Promoted[]): Promise<void> {
   const setBack = promoted.flatMap(({ node, component, at, has }) =>
     has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
   );
-  await recordOnce(ctx, loaded, plan, 'restored', setBack);
+  await recordOnce(ctx, ctx, plan, 'restored', setBack);
 }
 
 /** Records the readers that are consistent with a restored source. Otherwise their later snapshots would count as undone. */
 export async function recordFits(
-  ctx: BaseContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   plan: NetworkPlan | FailoverPlan,
   ids: readonly string[],
 ): Promise<void> {
@@ -103,7 +96,7 @@ export async function recordFits(
     const [node, component = ''] = id.split('/');
     return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
   });
-  await recordOnce(ctx, loaded, plan, 'fits', readers);
+  await recordOnce(ctx, ctx, plan, 'fits', readers);
 }
 
 /** Records each part once per plan. Later plans need to know which history was undone, also in other nodes' sets. */

@@ -37,13 +37,13 @@ async function readExternalState(
   node: SetNode,
   last: StoredManifest | undefined,
 ): Promise<ExternalState> {
-  const leftDatabases = await leftOnServers(ctx, ctx, await ctx.openVault(), last);
+  const leftDatabases = await leftOnServers(ctx, await ctx.openVault(), last);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const holders = (await getSetLedger(node.protocol).fence?.listKeyHolders?.(node, ports)) ?? [];
   return {
     leftDatabases,
     ...(holders.length > 0 && { holders }),
-    ...(last && { logLag: await behindByLog(ctx, ctx, node) }),
+    ...(last && { logLag: await behindByLog(ctx, node) }),
     ...(last && { upgraded: await upgradeSinceSet(node, last.value, ctx.signal) }),
   };
 }

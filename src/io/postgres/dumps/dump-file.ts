@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
+import { startProgram } from '../../process/program.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { startProgram } from '../program.ts';
 import { createArchiveReader } from './archive.ts';
 import { assertNotConverted } from './converted.ts';
 import { readDecompressedFile } from './file-bytes.ts';

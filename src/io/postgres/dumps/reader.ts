@@ -5,8 +5,6 @@ import { createArchiveReader } from './archive.ts';
 import { createPlainDumpReader } from './plain-dump.ts';
 import { type DumpReader, type DumpReading } from './reading.ts';
 
-export type { DumpReading } from './reading.ts';
-
 /** Readers by `Artifact.content`. */
 const READERS: Readonly<Record<string, (queries: readonly FactQuery[]) => DumpReader>> = {
   'pg_dump-custom': createArchiveReader,

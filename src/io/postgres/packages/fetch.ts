@@ -8,7 +8,7 @@ import { defineError } from '../../../core/errors.ts';
 import { createCompressedReader } from '../../compression/decompress.ts';
 import { createZstdFrameReader } from '../../compression/zstd-frames.ts';
 import { sha256 } from '../../digest.ts';
-import { runProgram } from '../program.ts';
+import { runProgram } from '../../process/program.ts';
 import { getCacheFolder } from './cache.ts';
 import { type CondaPackage, downloadCondaFile, type FetchOptions, PostgresNotFetched } from './download.ts';
 import { CONDA_PACKAGES } from './pinned.ts';

@@ -1,7 +1,7 @@
 import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { runProgram } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
-import { runProgram } from '../program.ts';
 import type { Session } from '../sessions/session-port.ts';
 import type { ToolOptions } from '../tools.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeIdempotent, readOutputTail, spawnDetached } from '../../process/child.ts';
 import { wrapInKeeper } from '../../process/keeper.ts';
-import { reserveFreePorts } from '../../supervised-program.ts';
+import { reserveFreePorts } from '../../process/supervised-program.ts';
 
 /** The user that runs PostgreSQL; empty for the current user. */
 export type Owner = { readonly uid: number; readonly gid: number } | Record<string, never>;

@@ -3,7 +3,7 @@ import { chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineError, getErrorMessage } from '../../../core/errors.ts';
-import { runProgram } from '../program.ts';
+import { runProgram } from '../../process/program.ts';
 import {
   formatInstallRemedy,
   listToolFolders,

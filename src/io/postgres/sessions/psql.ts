@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline';
 import pLimit from 'p-limit';
+import type { Program } from '../../process/program.ts';
 import type { Connection } from '../connection.ts';
 import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { classifyFailure } from '../failures.ts';
-import type { Program } from '../program.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
 import { assertNoSharedBackend } from './pooler.ts';
 import type { Session, SqlRow } from './session-port.ts';

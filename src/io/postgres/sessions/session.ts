@@ -6,8 +6,6 @@ import { openPsqlSession } from './psql.ts';
 import { type Session } from './session-port.ts';
 import { openTcpSession } from './tcp.ts';
 
-export type { Session } from './session-port.ts';
-
 /**
  * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with
  * `PoolerInBetween` before it changes any setting on a shared connection.

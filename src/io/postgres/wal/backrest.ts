@@ -6,7 +6,7 @@ import { decompressBzip2 } from '../../compression/bzip2.ts';
 import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { CompressionDamaged } from '../../file-errors.ts';
-import { runProgram } from '../program.ts';
+import { runProgram } from '../../process/program.ts';
 import { isWalSegment } from './records.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */

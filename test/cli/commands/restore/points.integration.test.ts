@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { formatIsoSeconds } from '../../../../src/core/restore/points.ts';
 import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;

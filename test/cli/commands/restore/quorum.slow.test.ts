@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import { startProgram } from '../../../../src/io/postgres/program.ts';
+import { startProgram } from '../../../../src/io/process/program.ts';
 import { ethereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { toyClient } from '../../../support/chain/toy-client.ts';
 import { branch, grown } from '../../../support/chain/toy-network.ts';

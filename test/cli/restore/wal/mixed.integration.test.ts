@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { formatIsoSeconds } from '../../../../src/core/restore/points.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
 import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { Command } from '../../../../src/core/restore/plan.ts';
 import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
-import { reserveFreePorts } from '../../../../src/io/supervised-program.ts';
+import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
 import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { hasBackrest } from '../../../support/postgres/archived.ts';

@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import type { ProgramEnd } from '../../../../io/postgres/program.ts';
-import { startSupervisedProgram } from '../../../../io/supervised-program.ts';
+import type { ProgramEnd } from '../../../../io/process/program.ts';
+import { startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { ClientFailed, ClientMissing, ImportRefused } from './errors.ts';

@@ -1,4 +1,4 @@
-import { startProgram } from '../../../../io/postgres/program.ts';
+import { startProgram } from '../../../../io/process/program.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
   LAST_PRE_POS_GETH,

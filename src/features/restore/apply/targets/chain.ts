@@ -89,7 +89,7 @@ async function openChainOptions(job: ChainJob, loaded: LoadedConfig | undefined)
   const vault =
     loaded === undefined
       ? await openVault(parseVaultLocation(plan.vault, ctx.resolvePath('.')), (path) => path)
-      : await openPlanVault(ctx, loaded, plan);
+      : await openPlanVault({ ...loaded, resolvePath: ctx.resolvePath }, plan);
   const config = findChainConfig(loaded, plan);
   return {
     vault,

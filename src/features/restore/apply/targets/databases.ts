@@ -44,7 +44,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
     const databases = await holding(ctx, options.vault, plan, 'restore', () =>
       applyPlan(plan, { ...options, ...createWarningCallbacks(ctx), ...(progress && { onStep: progress.onStep }) }),
     );
-    await keepRestore(ctx, ctx, options.vault, plan, {
+    await keepRestore(ctx, options.vault, plan, {
       act: 'restored',
       by: options.fencedBy,
       databases: toRestoredRecords(databases),
@@ -85,7 +85,7 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
   const databases = await undoPlan(plan, options);
   const hasChanged = databases.some(({ outcome }) => outcome !== 'untouched');
   if (hasChanged) {
-    await keepRestore(ctx, ctx, options.vault, plan, {
+    await keepRestore(ctx, options.vault, plan, {
       act: 'undone',
       databases: toUndoneRecords(plan, databases),
       by: options.fencedBy,
@@ -94,6 +94,6 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
   await endUndoneRestore(guard, plan, request.planFile);
   // Without an old database or an earlier undo, nothing shows whether the plan was ever applied.
   const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);
-  const forks = isUndone ? await forksAfterUndo(ctx, ctx, plan) : [];
+  const forks = isUndone ? await forksAfterUndo(ctx, plan) : [];
   return { kind: 'databases-undone', status: isUndone ? 'undone' : 'not-undone', plan, databases, forks };
 }

@@ -65,7 +65,7 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
 
 async function openSnapshotOptions({ ctx, plan, prepared, options }: SetJob) {
   const { onStep: _, ...shared } = options;
-  return { ...shared, copies: await copiesFor(plan), ...snapshotPorts(ctx, ctx, prepared) };
+  return { ...shared, copies: await copiesFor(plan), ...snapshotPorts(ctx, prepared) };
 }
 
 /** Resolves to the clients of the instances that the plan replaces. Rejects with `TargetInUse` if one may write. */
@@ -93,7 +93,7 @@ function recordRdsRestore(
     const to = findComponentRestorePoint(plan, component);
     return { component, database: identifier, keptAs: old, ...(to !== undefined && { to }) };
   });
-  return keepRestore(ctx, ctx, options.vault, plan, {
+  return keepRestore(ctx, options.vault, plan, {
     act: 'restored',
     by: options.fencedBy,
     databases: [...instances, ...toRestoredRecords(databases)],

@@ -39,7 +39,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
   const prepared = await prepareNode(ctx, getNode(ctx.config, plan.node), getDatabaseNames(plan));
   const sources = await restoreSources(ctx, prepared);
   const decrypt = await openDecryption(ctx, request.identity);
-  const vault = await openPlanVault(ctx, ctx, plan);
+  const vault = await openPlanVault(ctx, plan);
   const publicKeys = await ctx.readTrustedKeys();
   const guard = { shell: ctx, loaded: ctx, vault };
   const statement = request.fenced && createStatement(ctx, request.fenced);
@@ -66,7 +66,7 @@ async function assertNoFork(
 ): Promise<void> {
   // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
   if (plan.partOf !== undefined) return;
-  const conflicts = await misfitsOf(ctx, ctx, listPlannedChoices(plan), trust);
+  const conflicts = await misfitsOf(ctx, listPlannedChoices(plan), trust);
   const certain = conflicts.filter(({ isProved }) => isProved).map(({ text }) => text);
   if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
 }

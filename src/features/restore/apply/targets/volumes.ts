@@ -32,7 +32,7 @@ async function applyVolumes(job: SetJob): Promise<ApplyResult> {
   const volumes = await holding(ctx, options.vault, plan, 'restore', () => proveVolumes(plan, options));
   if (!hasOnlyVolumes(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
-  await keepRestore(ctx, ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
+  await keepRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
 }
 

@@ -63,7 +63,7 @@ export async function endNetworkRestore(
 ): Promise<void> {
   if (forks.length > 0) return;
   await warnOnFailure(ctx, 'backups of the restored nodes may still be refused', async () => {
-    const vault = await openPlanVault(ctx, ctx, plan);
+    const vault = await openPlanVault(ctx, plan);
     const goingBack = listRolledBackParts(plan);
     if (open.length > 0 && (await countRestored(vault, plan)) < goingBack.length) return;
     // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.

@@ -72,7 +72,7 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
   const plan = { ...addMemberSteps(decided, outside), foreseen: await runPreflight(configured, decided, set) };
 
   const choices = listPlannedChoices(plan);
-  const conflicts = sameNetwork === undefined ? [] : await misfitsOf(sameNetwork, sameNetwork, choices, verify);
+  const conflicts = sameNetwork === undefined ? [] : await misfitsOf(sameNetwork, choices, verify);
   const otherNodes = network === undefined ? [] : compareOtherNodes(network, choices);
   const commandOptions = { vault: ctx.access.vault ?? vault.url, accept, identity };
   const aboutOthers = otherNodes.map((other) => {

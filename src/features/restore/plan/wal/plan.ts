@@ -1,8 +1,9 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
+import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
 import { includeReaders, listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { formatIsoSeconds, groupPointsByServer, type Point } from '../../../../core/restore/points.ts';
+import { groupPointsByServer, type Point } from '../../../../core/restore/points.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
@@ -100,7 +101,7 @@ async function compareWithOthers(
       protocolNamed: getProtocol,
     };
     const options = { ...verify, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-    const conflicts = await misfitsOf(ctx, ctx, choices, verify);
+    const conflicts = await misfitsOf(ctx, choices, verify);
     for (const { text } of conflicts) ctx.report({ type: 'warning', message: text });
     return [
       ...conflicts.map(({ text }) => ({ kind: 'node' as const, about: text.split(':')[0] ?? '', text })),

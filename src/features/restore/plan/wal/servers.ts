@@ -2,7 +2,6 @@ import type { ComponentConfig } from '../../../../config/nodes.ts';
 import { splitShellWords } from '../../../../io/postgres/shell-words.ts';
 import { type Archive, readArchive } from '../../../../io/postgres/wal/archive.ts';
 import { openBackrest, type Stanza } from '../../../../io/postgres/wal/backrest.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 
 /** A server whose log pgBackRest archives, as the config names it. */
@@ -24,5 +23,5 @@ export function archivedServer(
 export const serverKey = ({ stanza, via }: Stanza): string => [...via, stanza].join(' ');
 
 /** Reads what pgBackRest has archived of a server. Rejects with `ArchiveUnusable`. */
-export const archiveOf = (ctx: Context, _config: LoadedConfig, server: Stanza): Promise<Archive> =>
+export const archiveOf = (ctx: Context, server: Stanza): Promise<Archive> =>
   readArchive(openBackrest(server, ctx.childEnv));

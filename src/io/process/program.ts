@@ -2,8 +2,8 @@ import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { isNativeError } from 'node:util/types';
-import { killGroup, spawnDetached, waitAtMost } from '../process/child.ts';
-import { openLargePipe } from '../process/large-pipe.ts';
+import { killGroup, spawnDetached, waitAtMost } from './child.ts';
+import { openLargePipe } from './large-pipe.ts';
 
 /** How a program ended, with the tail of its standard error. */
 export interface ProgramEnd {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineError } from '../../core/errors.ts';
 import { splitShellWords } from '../postgres/shell-words.ts';
-import { readOutputTail, spawnDetached } from '../process/child.ts';
+import { readOutputTail, spawnDetached } from './child.ts';
 
 /** A configured command failed or timed out. */
 export const CommandFailed = defineError('CommandFailed', 'external', (command: string, why: string) => [

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { type ProgramEnd, startProgram } from './postgres/program.ts';
-import { makeIdempotent, waitAtMost } from './process/child.ts';
-import { wrapInKeeper } from './process/keeper.ts';
+import { makeIdempotent, waitAtMost } from './child.ts';
+import { wrapInKeeper } from './keeper.ts';
+import { type ProgramEnd, startProgram } from './program.ts';
 
 /** A child process that never outlives this process. */
 export interface SupervisedProgram {

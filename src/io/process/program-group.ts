@@ -1,5 +1,5 @@
-import { killGroup, makeIdempotent, spawnDetached, waitAtMost } from '../process/child.ts';
-import { wrapInKeeper } from '../process/keeper.ts';
+import { killGroup, makeIdempotent, spawnDetached, waitAtMost } from './child.ts';
+import { wrapInKeeper } from './keeper.ts';
 
 /** A program and all its descendants. None of them outlives this process. */
 export interface ProgramGroup {
