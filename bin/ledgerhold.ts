@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { type ExitCode, SIGNAL_CODES, type TerminationSignal } from '../src/cli/exit-codes.ts';
+import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { run } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
+import { type TerminationSignal } from '../src/features/shared/interrupted.ts';
 import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import { createOutput } from '../src/io/output.ts';
 import { hasProxyVariable } from '../src/io/proxy.ts';

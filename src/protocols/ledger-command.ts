@@ -1,4 +1,5 @@
-import type * as z from 'zod'; import type { FactQuery, Facts } from '../core/sets/facts.ts';
+import type * as z from 'zod';
+import type { FactQuery, Facts } from '../core/sets/facts.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import type { DumpedRow } from '../io/postgres/dumped-rows.ts';
 import type { NodePorts } from './fetched.ts';
@@ -8,7 +9,9 @@ import type { LedgerRecords } from './ledger-records.ts';
 export interface LedgerCommand<Node, Ports extends LedgerCommandPorts = LedgerCommandPorts> {
   readonly name: string;
   /** One line for `--help`. */
-  readonly summary: string; readonly schema?: z.ZodType;
+  readonly summary: string;
+  /** The schema of the `data` in its result. */
+  readonly schema: z.ZodType;
   /** In addition to `--node`. */
   readonly options?: readonly LedgerCommandOption[];
   run(node: Node, ports: Ports): Promise<LedgerCommandResult>;

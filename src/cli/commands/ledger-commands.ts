@@ -26,5 +26,5 @@ async function run(cli: CliContext, request: LedgerCommandRequest): Promise<Comm
   refuseMixed(node, typeof set === 'string' ? set : undefined);
   const ctx = await loadContext(cli, typeof publicKey === 'object' ? { publicKey } : {});
   const { code, nouns: data, text, ends = 'done' } = await runLedgerCommand(ctx, request);
-  return { exit: EXITS[ends], code, data, text, ...(request.command.schema && { schema: request.command.schema }) };
+  return { exit: EXITS[ends], code, data, text, schema: request.command.schema };
 }

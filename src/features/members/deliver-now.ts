@@ -6,6 +6,7 @@ import { recheckMissingDisk } from '../../vault/members/check.ts';
 import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
 import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { formatBytes } from '../shared/format.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
@@ -25,14 +26,14 @@ export interface LocalDeliveryOptions extends Pick<DeliverPorts, 'onArrived'>, P
 
 /** Delivers missing files from this machine. Damage is returned; any other error rejects once all deliveries end. */
 export async function deliverNow(
-  { note, signal }: { readonly note: (message: string) => void; readonly signal: AbortSignal },
+  { report, signal }: Pick<BaseContext, 'report' | 'signal'>,
   registry: OpenRegistry,
   { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
 ): Promise<LocalDelivery> {
   const signer = await openVaultSigner(registry.loaded, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await ownOf(registry, members)).filter(takes);
-  const ports = { ...registry, signer, signal, onObject: createProgressReporter(note), ...callbacks };
+  const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
   const { ends, failures } = await deliverAll(ports, selected, { now });
   const others = failures.filter((error) => !isDamage(error));
   if (others.length > 0) throw others[0];
@@ -59,7 +60,7 @@ export async function ownOf(registry: OpenRegistry, members: readonly { readonly
 
 const PROGRESS_INTERVAL_MS = 5_000;
 
-function createProgressReporter(note: (message: string) => void): (member: string, item: Deliverable) => void {
+function createProgressReporter(report: BaseContext['report']): (member: string, item: Deliverable) => void {
   const sums = new Map<string, { objects: number; bytes: number; reportedAt: number }>();
   return (member, { size }) => {
     const sum = sums.get(member) ?? { objects: 0, bytes: 0, reportedAt: performance.now() };
@@ -68,6 +69,9 @@ function createProgressReporter(note: (message: string) => void): (member: strin
     sum.bytes += size;
     if (performance.now() - sum.reportedAt < PROGRESS_INTERVAL_MS) return;
     sum.reportedAt = performance.now();
-    note(`${member}: ${formatCount(sum.objects, 'object')}, ${formatBytes(sum.bytes)} delivered so far`);
+    report({
+      type: 'progress',
+      message: `${member}: ${formatCount(sum.objects, 'object')}, ${formatBytes(sum.bytes)} delivered so far`,
+    });
   };
 }

@@ -48,8 +48,7 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
   for (const message of warnings) ctx.report({ type: 'warning', message });
   const isSelected = (member: Member) => only === undefined || member.member === only.member;
   await recheckMissingDisks(registry, isSelected);
-  const note = (message: string) => ctx.report({ type: 'progress', message });
-  const all = await deliverNow({ note, signal: ctx.signal }, registry, { takes: isSelected, now: only !== undefined });
+  const all = await deliverNow(ctx, registry, { takes: isSelected, now: only !== undefined });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;
   const isEmpty = local.ends.length + local.unreadable.length + local.damages.length === 0;

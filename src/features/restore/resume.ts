@@ -43,7 +43,7 @@ export async function resumeBackups(ctx: Context, request: ResumeBackupsRequest)
   const reused = request.reuseAddress === true ? replaced : [];
   const refused = request.reuseAddress === true ? [] : replaced;
   const { unfinished } = guard;
-  const context = { shell: ctx, loaded: ctx, vault };
+  const context = { ctx, vault };
   if (unfinished !== undefined) await addGuardEntry(context, { node, act: 'ended', plan: unfinished.plan });
   // The entry belongs to no plan, so undoing a restore does not revert it.
   if (reused.length > 0) await addGuardEntry(context, { node, act: 'moved', plan: NO_PLAN, sources: reused });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import * as z from 'zod';
 import { getExitCode } from '../../../src/cli/exit-codes.ts';
 import { createScreen } from '../../../src/cli/render/screen.ts';
 import { ConfigInvalid } from '../../../src/config/parse.ts';
@@ -34,7 +35,13 @@ function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => 
 }
 
 describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
-  const outcome = { exit: 0, code: 'DONE', data: { words }, text: [`first ${words}`, 'second'] } as const;
+  const outcome = {
+    exit: 0,
+    code: 'DONE',
+    schema: z.object({}),
+    data: { words },
+    text: [`first ${words}`, 'second'],
+  } as const;
   const failure = new VaultUnavailable(`it answered ${words}`, `Ask ${words}.`, { cause: new Error(`said ${words}`) });
   const bug = new TypeError(words);
   const problem = { file: words, line: 1, column: 1, path: words, value: words, message: words };
@@ -71,7 +78,7 @@ describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
 
 test('a line is cut where it is longer than anybody reads; what programs read is not', () => {
   const text = ['x'.repeat(5000)];
-  const outcome = { exit: 0, code: 'DONE', data: {}, text } as const;
+  const outcome = { exit: 0, code: 'DONE', schema: z.object({}), data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(
     /^x{2000}… \(3000 characters more; --json has them\)\n$/,
   );

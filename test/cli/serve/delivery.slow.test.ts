@@ -32,7 +32,7 @@ async function turnsHere(among: (registry: OpenRegistry) => OpenRegistry = (regi
   const loaded = await loadTestContext({ cwd: world.cwd, env: {}, clock: { now: () => now } });
   const ctx: Context = { ...loaded, report: ({ message }) => void notes.push(message) };
   const alarms = { raise: async (...[name, about]: unknown[]) => raised.push([name, about]), clear: async () => {} };
-  const open = async () => among(await openRegistry(ctx, ctx));
+  const open = async () => among(await openRegistry(ctx));
   return { turns: createDeliveryRound({ open, ctx, alarms: alarms as never }), notes, raised };
 }
 

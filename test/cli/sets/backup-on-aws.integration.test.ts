@@ -1,11 +1,11 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import type { TerminationSignal } from '../../../src/cli/exit-codes.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { lookUpError } from '../../../src/features/backup/aws/error-docs.ts';
 import { executionsOf, executionsOfAll } from '../../../src/features/backup/deployment.ts';
+import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { DEPLOYMENT, stepsFor, worldOnAws } from '../../support/cli/on-aws.ts';

@@ -1,5 +1,6 @@
-import type { ExitCode, TerminationSignal } from '../../../src/cli/exit-codes.ts';
+import type { ExitCode } from '../../../src/cli/exit-codes.ts';
 import { type CliDeps, run } from '../../../src/cli/run.ts';
+import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 
 export interface CliResult {
@@ -37,7 +38,7 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     clock: { now: options.now ?? (() => new Date()) },
     stdout: sink('stdout'),
     stderr: sink('stderr'),
-    onResult: ({ schema, data: nouns }) => schema && assertMatchesSchema(schema, nouns),
+    onResult: ({ schema, data }) => assertMatchesSchema(schema, data),
     onSignal: (end) => {
       options.onStart?.(end);
       return () => {};

@@ -50,7 +50,7 @@ export async function runChain(
   await refuseTwin(vault, node.name, slot);
   const source = await withSealCheck(await chainSourceOf(loaded, node, { clock, warn }), loaded, node, {
     signal,
-    warn,
+    report: ({ message }) => warn(message),
   });
   const ports = {
     vault,

@@ -23,7 +23,7 @@ const inFargate = (url: string): string => `  - name: bank
 
 async function openContext({ folder, vault, now }: DeployedNetwork) {
   const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now } });
-  return { shell: ctx, vault, loaded: ctx };
+  return { ctx, vault };
 }
 
 /** The name of the error that ends a run. The stack has no place for tasks, so one that is not refused ends at its dump. */
@@ -57,7 +57,7 @@ test.each([
   const plan = { network: 'acme', node: 'bank', components: [planned] } as unknown as RestorePlan;
   const record = async () => {
     const context = await openContext(network);
-    const prepared = { node: getNode(context.loaded.config, 'bank'), databases: new Map() };
+    const prepared = { node: getNode(context.ctx.config, 'bank'), databases: new Map() };
     await recordRestoreMoves(context, plan, prepared as unknown as PreparedNode);
     return context;
   };
@@ -65,9 +65,9 @@ test.each([
   await record();
   expect(await endOfRun(network)).toBe(NOT_REFUSED);
   await network.editConfig('lost', 'new');
-  const { shell, loaded } = await record();
+  const { ctx } = await record();
   expect(await endOfRun(network)).toBe('SourceReplaced');
-  await keepRestore(shell, loaded, vault, plan, { act: 'undone', databases: [] });
+  await keepRestore(ctx, vault, plan, { act: 'undone', databases: [] });
   expect(await endOfRun(network)).toBe(NOT_REFUSED);
   network.deploy();
   expect(await endOfRun(network)).toBe('SourceReplaced');
@@ -75,7 +75,7 @@ test.each([
 
 test('after a failover, runs refuse the old primary in any spelling, until a failover comes back to it', async () => {
   await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
-  const { shell: ctx } = await openContext(network);
+  const { ctx: ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {
     const address = (host: string) => `postgres://${host}.internal:5432/ledger`;
     const plan = { moves: [{ id: 'bank/participant', from: address(from), to: address(to) }] };

@@ -41,7 +41,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
   const decrypt = await openDecryption(ctx, request.identity);
   const vault = await openPlanVault(ctx, plan);
   const publicKeys = await ctx.readTrustedKeys();
-  const guard = { shell: ctx, loaded: ctx, vault };
+  const guard = { ctx, vault };
   const statement = request.fenced && createStatement(ctx, request.fenced);
   const options: ApplyOptions = {
     vault,

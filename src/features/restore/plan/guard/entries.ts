@@ -3,23 +3,22 @@ import { Instant, NetworkName } from '../../../../core/names.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { appendRestoreEntry } from '../../../../vault/restores.ts';
-import { type LoadedConfig, openSigner } from '../../../shared/config.ts';
-import type { BaseContext } from '../../../shared/context.ts';
+import { openSigner } from '../../../shared/config.ts';
+import type { Context } from '../../../shared/context.ts';
 
 export interface GuardContext {
-  readonly shell: BaseContext;
-  readonly loaded: LoadedConfig;
+  readonly ctx: Context;
   readonly vault: Vault;
 }
 
 /** Signs and stores an entry that decides which runs of a node are refused. */
 export async function addGuardEntry(
-  { shell: ctx, loaded: configured, vault }: GuardContext,
+  { ctx, vault }: GuardContext,
   entry: Pick<RestoreEntry, 'node' | 'act' | 'plan' | 'planned' | 'sources'>,
 ): Promise<void> {
-  await appendRestoreEntry(vault, await openSigner(configured), {
+  await appendRestoreEntry(vault, await openSigner(ctx), {
     ...entry,
-    network: NetworkName.parse(configured.config.network),
+    network: NetworkName.parse(ctx.config.network),
     at: Instant.parse(ctx.clock.now().toISOString()),
     user: ctx.actor,
     by: ctx.actor,
@@ -30,7 +29,7 @@ export async function addGuardEntry(
  * Runs `work`. If it fails, warns about `effect` and resolves to false. A restore must continue without its record,
  * because the signing key or write permission may be lost too.
  */
-export async function warnOnFailure(ctx: BaseContext, effect: string, work: () => Promise<void>): Promise<boolean> {
+export async function warnOnFailure(ctx: Context, effect: string, work: () => Promise<void>): Promise<boolean> {
   try {
     await work();
     return true;

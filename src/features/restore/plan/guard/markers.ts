@@ -24,7 +24,7 @@ const listRolledBackParts = ({ parts }: NetworkPlan): PlannedPart[] =>
  * already applied. `file`: the file of the node's plan.
  */
 export async function beginNetworkRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
-  const { shell: ctx, vault } = context;
+  const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
     const digest = computePlanDigest(plan);
@@ -72,13 +72,13 @@ export async function endNetworkRestore(
     const compared = new Set([...moved, ...listAffectedParts(configured, listInvariants(configured), moved)]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
     const shouldEnd = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
-    await endMarkers({ shell: ctx, loaded: ctx, vault }, nodes, shouldEnd);
+    await endMarkers({ ctx, vault }, nodes, shouldEnd);
   });
 }
 
 /** Unblocks backups once every restore of the network plan is undone. */
 export async function endUndoneRestore(context: GuardContext, plan: RestorePlan, file: string): Promise<void> {
-  const { shell: ctx, vault } = context;
+  const { ctx, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(ctx, 'backups of the nodes in this restore may still be refused', async () => {
     const network = await readNetworkPlan(ctx, plan, file);
@@ -93,7 +93,7 @@ async function endMarkers(
   parts: readonly PlannedPart[],
   shouldEnd: (planned: string) => boolean,
 ): Promise<void> {
-  const { shell: ctx, vault } = context;
+  const { ctx, vault } = context;
   for (const node of new Set(parts.map((part) => part.node))) {
     const { unfinished } = await readBackupGuard(vault, node);
     if (unfinished === undefined || !shouldEnd(unfinished.planned ?? unfinished.at)) continue;

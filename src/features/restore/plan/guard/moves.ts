@@ -37,7 +37,7 @@ export async function recordRestoreMoves(
   plan: RestorePlan,
   prepared: PreparedNode,
 ): Promise<boolean> {
-  const { shell: ctx, loaded: configured, vault } = context;
+  const { ctx, vault } = context;
   return warnOnFailure(ctx, UNGUARDED, async () => {
     const digest = computePlanDigest(plan);
     const log = await readRestoreLog(vault, plan.node);
@@ -47,7 +47,7 @@ export async function recordRestoreMoves(
     const newest = await readNewestManifest(vault, plan.node);
     const before = {
       guard,
-      configured: listAddresses(configured.config, prepared),
+      ctx: listAddresses(ctx.config, prepared),
       captured: newest === undefined ? new Map() : await readCapturedAddresses(vault, newest),
     };
     const isDeployed = prepared.node.fargate !== undefined;
@@ -66,7 +66,7 @@ export async function recordRestoreMoves(
 /** The node's addresses before the restore, according to earlier restores, the config, and its newest set. */
 interface PreviousAddresses {
   readonly guard: BackupGuard;
-  readonly configured: Addresses;
+  readonly ctx: Addresses;
   readonly captured: Addresses;
 }
 
@@ -74,12 +74,12 @@ interface PreviousAddresses {
  * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
  * the set's source is only one of them.
  */
-function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
+function listRdsMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddresses): Move[] {
   return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
     const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
     const earlier = guard.moves.findLast((move) => move.component === component)?.at;
-    const named = configured.get(component);
+    const named = ctx.get(component);
     const isNamedInUse = named !== undefined && findReplacement(guard, component, named) === undefined;
     const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
     const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
@@ -91,13 +91,9 @@ function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: Previo
  * Lists the addresses that restored dumps replace. A dump is restored to the config's address, so only a deployed stack
  * can still have another one. Restoring to a replaced address makes it valid again.
  */
-function listDumpMoves(
-  plan: RestorePlan,
-  { guard, configured, captured }: PreviousAddresses,
-  isDeployed: boolean,
-): Move[] {
+function listDumpMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddresses, isDeployed: boolean): Move[] {
   return plan.components.flatMap(({ component, target }) => {
-    const at = configured.get(component);
+    const at = ctx.get(component);
     if (target.kind !== 'database' || at === undefined) return [];
     const returnsFrom = findReplacement(guard, component, at)?.at;
     const replaced = [returnsFrom, isDeployed ? captured.get(component) : undefined];
@@ -126,7 +122,7 @@ export async function recordFailoverMoves(
         return move === undefined || isRecorded ? [] : [{ component, at: move.to, replaces: [move.from] }];
       });
       if (sources.length === 0) continue;
-      await addGuardEntry({ shell: ctx, loaded: ctx, vault }, { node, act: 'moved', plan: digest, sources });
+      await addGuardEntry({ ctx, vault }, { node, act: 'moved', plan: digest, sources });
       const deploy = ctx.config.aws === undefined ? '' : ', and `npx cdk deploy --all` has run';
       ctx.report({
         type: 'progress',
