@@ -10,6 +10,7 @@ process.env.CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:disable-creation-stack-
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
 
 const shared = {
+  roots: ['bench', 'bin', 'lambdas', 'lib', 'scripts', 'src', 'test'].map((folder) => `<rootDir>/${folder}`),
   testEnvironment: '<rootDir>/test/runner/environment.js',
   extensionsToTreatAsEsm: ['.ts'],
   transform: {

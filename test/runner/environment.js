@@ -1,3 +1,4 @@
+// oxlint-disable import/no-default-export -- Jest loads the default export.
 import vm from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
 import './bundle-once.js';

@@ -1,3 +1,4 @@
+// oxlint-disable import/no-default-export -- Jest loads the default export.
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// oxlint-disable import/no-default-export -- Jest loads the default export.
 import { rmSync } from 'node:fs';
 
 export default function removeRunFolder() {

@@ -1,3 +1,4 @@
+// oxlint-disable import/no-default-export -- Jest loads the default export.
 import Sequencer from '@jest/test-sequencer';
 
 /** The files that take a minute or more, in groups, longest first. The end of `.ci/run` lists the current ones. */
