@@ -119,23 +119,19 @@ nodes:
     return ended(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: folder, env }));
   }
 
-  test.each(BAD)(
-    '%s ends with 2, the place, no call and nothing written',
-    async (_what, from, to, place, says) => {
-      const yaml = good.replace(from, to);
-      expect(yaml).not.toBe(good);
-      const before = { calls: there.calls, files: await readdir(folder) };
-      const said = await cli(yaml, ['backup']);
-      expect(said).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
-      const { name, message = '', remedy } = said.json.error ?? {};
-      expect({ name, remedy }).toEqual({ name: 'ConfigInvalid', remedy: expect.stringMatching(/\w/) });
-      expect(message).toMatch(new RegExp(`ledgerhold\\.yaml${place.source} `));
-      expect(message).toMatch(says);
-      expect(said.stdout + said.stderr).not.toMatch(/sentinel/i);
-      expect({ calls: there.calls, files: await readdir(folder) }).toEqual(before);
-    },
-    30_000,
-  );
+  test.each(BAD)('%s ends with 2, the place, no call and nothing written', async (_what, from, to, place, says) => {
+    const yaml = good.replace(from, to);
+    expect(yaml).not.toBe(good);
+    const before = { calls: there.calls, files: await readdir(folder) };
+    const said = await cli(yaml, ['backup']);
+    expect(said).toMatchObject({ status: 2, json: { ok: false, code: 'CONFIG_INVALID' } });
+    const { name, message = '', remedy } = said.json.error ?? {};
+    expect({ name, remedy }).toEqual({ name: 'ConfigInvalid', remedy: expect.stringMatching(/\w/) });
+    expect(message).toMatch(new RegExp(`ledgerhold\\.yaml${place.source} `));
+    expect(message).toMatch(says);
+    expect(said.stdout + said.stderr).not.toMatch(/sentinel/i);
+    expect({ calls: there.calls, files: await readdir(folder) }).toEqual(before);
+  });
 
   test.each([[['plan']], [['doctor']], [['status']], [['drill']], [['serve', '--once']]])(
     '%s does not begin with it either',
@@ -144,7 +140,6 @@ nodes:
       expect(await cli(good.replace('every', 'evry'), verb)).toMatchObject({ status: 2 });
       expect(there.calls).toBe(before);
     },
-    30_000,
   );
 
   test('put right, the same config is acted on: the listener would have seen it', async () => {

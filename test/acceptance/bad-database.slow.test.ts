@@ -42,19 +42,15 @@ describeWithPostgres('a database that cannot be dumped', () => {
     ['a user that the server does not know', (url) => Object.assign(url, { username: 'nobody' }), 2, 'WrongPassword'],
     ['a database that is not there', (url) => Object.assign(url, { pathname: '/nowhere' }), 2, 'NoSuchDatabase'],
     ['another program’s database', (url) => Object.assign(url, { pathname: '/postgres' }), 1, 'WrongDatabase'],
-  ])(
-    '%s ends the run by name, shows nothing, and the next run succeeds',
-    async (what, change, status, name) => {
-      const slot = what.replaceAll(/[^a-z]+/g, '-');
-      const env = { PARTICIPANT_DB_URL: changed(world.network.participantUrl, change) };
-      const said = await world.run(['backup', '--slot', slot], env);
-      expectFailure(said, status, name);
-      expect(said.stdout + said.stderr).not.toContain('sentinel-pw');
-      expectNothingVisible(before, await standing(world));
-      await nextSucceeds(slot);
-    },
-    60_000,
-  );
+  ])('%s ends the run by name, shows nothing, and the next run succeeds', async (what, change, status, name) => {
+    const slot = what.replaceAll(/[^a-z]+/g, '-');
+    const env = { PARTICIPANT_DB_URL: changed(world.network.participantUrl, change) };
+    const said = await world.run(['backup', '--slot', slot], env);
+    expectFailure(said, status, name);
+    expect(said.stdout + said.stderr).not.toContain('sentinel-pw');
+    expectNothingVisible(before, await standing(world));
+    await nextSucceeds(slot);
+  });
 
   test.each([
     // 300 kB of some 4 MB.
@@ -89,6 +85,5 @@ describeWithPostgres('a database that cannot be dumped', () => {
       );
       await nextSucceeds(slot);
     },
-    60_000,
   );
 });

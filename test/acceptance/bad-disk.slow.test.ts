@@ -80,7 +80,6 @@ describeWithMounts('a vault on a disk of its own', () => {
       expectNothingVisible(before, await standing(world, vault));
       await nextSucceeds(slot);
     },
-    60_000,
   );
 
   test('mounted read-only, the run ends with 4, changes no byte, and the next run succeeds', async () => {

@@ -120,23 +120,15 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     [['verify'], 2, 'ConfigMissing'],
     [['back'], 2, 'UsageError'],
     [[], 2, 'UsageError'],
-  ])(
-    '%j ends with %i %s',
-    async (args, status, name) => {
-      const said = await world.run(args);
-      expect(said).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
-    },
-    30_000,
-  );
+  ])('%j ends with %i %s', async (args, status, name) => {
+    const said = await world.run(args);
+    expect(said).toMatchObject({ status, json: { ok: false, error: { name, remedy: expect.stringMatching(/\w/) } } });
+  });
 
-  test.each(['./nowhere', './vault/keys'])(
-    'finds nothing proved in %s, which is no vault',
-    async (vault) => {
-      const said = await world.run(['verify', '--all', '--vault', vault, ...key]);
-      expect([1, 3]).toContain(said.status);
-    },
-    30_000,
-  );
+  test.each(['./nowhere', './vault/keys'])('finds nothing proved in %s, which is no vault', async (vault) => {
+    const said = await world.run(['verify', '--all', '--vault', vault, ...key]);
+    expect([1, 3]).toContain(said.status);
+  });
 
   /** A copy of the vault as `./damaged`, after `harm` was done to the files that fit. */
   async function damaged(pattern: string, harm: (file: string) => Promise<void>): Promise<void> {
@@ -156,19 +148,15 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
   };
   const cut = async (file: string) => writeFile(file, (await readFile(file)).subarray(0, -1));
 
-  test.each(KINDS)(
-    'finds a flipped bit, a cut and a loss of %s, with exit 1',
-    async (kind, pattern) => {
-      for (const [what, harm] of [
-        ['flip', flip],
-        ['cut', cut],
-        ['loss', rm],
-      ] as const) {
-        await damaged(pattern, harm);
-        const said = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], { cwd: world.folder });
-        expect(`${kind}, ${what}: ${said.exit} ${String(said.json()['code'])}`).toBe(`${kind}, ${what}: 1 VIOLATED`);
-      }
-    },
-    60_000,
-  );
+  test.each(KINDS)('finds a flipped bit, a cut and a loss of %s, with exit 1', async (kind, pattern) => {
+    for (const [what, harm] of [
+      ['flip', flip],
+      ['cut', cut],
+      ['loss', rm],
+    ] as const) {
+      await damaged(pattern, harm);
+      const said = await runCli(['verify', '--all', '--vault', './damaged', ...key, '--json'], { cwd: world.folder });
+      expect(`${kind}, ${what}: ${said.exit} ${String(said.json()['code'])}`).toBe(`${kind}, ${what}: 1 VIOLATED`);
+    }
+  });
 });

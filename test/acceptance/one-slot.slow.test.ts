@@ -126,24 +126,20 @@ describeWithPostgres('one slot', () => {
     await expectOneMoreSet();
   });
 
-  test.each(MOMENTS)(
-    'killed when it %s is taken over at once, and is one set',
-    async (moment, sign) => {
-      const slot = await killedAt(moment, sign);
-      await expectNothingLeft();
-      expect((await world.run(['status'])).json).toMatchObject({ nodes: [{ running: [] }] });
-      const next = await backup(slot);
-      const sealedBefore = moment === LAST && next.json.code === 'ALREADY_SEALED';
-      const fence = sealedBefore ? 1 : 2;
-      expect(next.json).toMatchObject({ ok: true, code: sealedBefore ? 'ALREADY_SEALED' : 'SEALED', fence });
-      await expectOneMoreSet();
-      const { json } = await world.run(['show', slot]);
-      const cited = JSON.stringify([json['signed'], json['receipts']]).match(/"sets\/[^"]*\/runs\/[^"]*"/g) ?? [];
-      expect(cited.length).toBeGreaterThan(8);
-      expect(cited.filter((key) => !key.includes(`/runs/${slot}/${fence}/`))).toEqual([]);
-    },
-    60_000,
-  );
+  test.each(MOMENTS)('killed when it %s is taken over at once, and is one set', async (moment, sign) => {
+    const slot = await killedAt(moment, sign);
+    await expectNothingLeft();
+    expect((await world.run(['status'])).json).toMatchObject({ nodes: [{ running: [] }] });
+    const next = await backup(slot);
+    const sealedBefore = moment === LAST && next.json.code === 'ALREADY_SEALED';
+    const fence = sealedBefore ? 1 : 2;
+    expect(next.json).toMatchObject({ ok: true, code: sealedBefore ? 'ALREADY_SEALED' : 'SEALED', fence });
+    await expectOneMoreSet();
+    const { json } = await world.run(['show', slot]);
+    const cited = JSON.stringify([json['signed'], json['receipts']]).match(/"sets\/[^"]*\/runs\/[^"]*"/g) ?? [];
+    expect(cited.length).toBeGreaterThan(8);
+    expect(cited.filter((key) => !key.includes(`/runs/${slot}/${fence}/`))).toEqual([]);
+  });
 
   test.each([
     ['SIGTERM', 143],
@@ -172,7 +168,6 @@ describeWithPostgres('one slot', () => {
       expect((await backup(slot)).json).toMatchObject({ ok: true, code: 'SEALED', fence: 2 });
       await expectOneMoreSet();
     },
-    60_000,
   );
 
   test('ended twice over stops at once, and is still taken over without waiting', async () => {

@@ -68,23 +68,19 @@ nodes:
   // Where the system's own packages have the newest version there is nothing to miss.
   const testIfMissed = onlyFetched(newest) ? test : test.skip;
 
-  testIfMissed(
-    'are refused before the first capture, with what to install, where one has no tools',
-    async () => {
-      const expected = {
-        name: expect.stringMatching(/^(NoPostgresTools|ToolOlderThanServer)$/),
-        remedy: expect.stringContaining(`ledgerhold postgres install ${newest}`),
-      };
-      const refused = await run(['backup', '--node', 'node-1'], bare());
-      expect([refused.exit, refused.json()['error']]).toEqual([2, expect.objectContaining(expected)]);
-      const kept = await readdir(join(folder, 'vault'), { recursive: true });
-      expect(kept.filter((name) => name.includes('older') || name.includes('receipts'))).toEqual([]);
-      const doctor = await run(['doctor'], bare());
-      expect(doctor.exit).toBe(2);
-      expect(doctor.stdout).toContain(`ledgerhold postgres install ${newest}`);
-    },
-    60_000,
-  );
+  testIfMissed('are refused before the first capture, with what to install, where one has no tools', async () => {
+    const expected = {
+      name: expect.stringMatching(/^(NoPostgresTools|ToolOlderThanServer)$/),
+      remedy: expect.stringContaining(`ledgerhold postgres install ${newest}`),
+    };
+    const refused = await run(['backup', '--node', 'node-1'], bare());
+    expect([refused.exit, refused.json()['error']]).toEqual([2, expect.objectContaining(expected)]);
+    const kept = await readdir(join(folder, 'vault'), { recursive: true });
+    expect(kept.filter((name) => name.includes('older') || name.includes('receipts'))).toEqual([]);
+    const doctor = await run(['doctor'], bare());
+    expect(doctor.exit).toBe(2);
+    expect(doctor.stdout).toContain(`ledgerhold postgres install ${newest}`);
+  });
 
   test('are each dumped by their own tools', async () => {
     // Nothing compares two apps: the set is sealed, and not proven.
@@ -100,15 +96,11 @@ nodes:
     expect(drill.stdout).toMatch(new RegExp(`PostgreSQL ${newest}\\.`));
   });
 
-  testIfMissed(
-    'are not said to be damaged by a machine that lacks their version',
-    async () => {
-      const drill = await run(['drill', '--set', 'node-2/1'], bare());
-      expect([drill.exit, drill.json()['outcome']]).toEqual([3, 'unknown']);
-      expect(drill.stdout).toContain(`ledgerhold postgres install ${newest}`);
-    },
-    60_000,
-  );
+  testIfMissed('are not said to be damaged by a machine that lacks their version', async () => {
+    const drill = await run(['drill', '--set', 'node-2/1'], bare());
+    expect([drill.exit, drill.json()['outcome']]).toEqual([3, 'unknown']);
+    expect(drill.stdout).toContain(`ledgerhold postgres install ${newest}`);
+  });
 
   test('come back from what a released version took with newer tools than the server', async () => {
     const key = ['--public-key', join(FIXTURE, 'public-key.pem')];

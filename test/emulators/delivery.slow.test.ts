@@ -97,25 +97,21 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
     ['DeliverMember', 'sts:AssumeRole', 'DeliveryRoleUnusable', 'bank-i'],
     ['DeliverMember', 's3:PutObject', 'VaultUnavailable', 'bank-j'],
     ['DeliverMember', 'kms:Sign', 'KmsKeyUnusable', 'bank-k'],
-  ])(
-    'without one grant a delivery fails by name: %s may not %s',
-    async (role, action, name, member) => {
-      await world.join(member);
-      const grantAgain = await world.withhold(role, action);
-      try {
-        const deliveries = await world.deliver();
-        const failed = role === 'DeliverMember' ? await world.deliveryTo(member) : deliveries;
-        expect(failed).toMatchObject({ status: 'FAILED', error: name, cause: expect.stringContaining('AccessDenied') });
-        const receipts = (await Array.fromAsync(world.vault.list(`deliveries/${member}/`))).map(({ key }) => key);
-        expect(receipts.filter((key) => key.endsWith('.json'))).toEqual([]);
-      } finally {
-        await grantAgain();
-      }
-      expect(await world.deliver()).toEqual({ status: 'SUCCEEDED' });
-      expect(await world.lacking(member)).toEqual([]);
-    },
-    120_000,
-  );
+  ])('without one grant a delivery fails by name: %s may not %s', async (role, action, name, member) => {
+    await world.join(member);
+    const grantAgain = await world.withhold(role, action);
+    try {
+      const deliveries = await world.deliver();
+      const failed = role === 'DeliverMember' ? await world.deliveryTo(member) : deliveries;
+      expect(failed).toMatchObject({ status: 'FAILED', error: name, cause: expect.stringContaining('AccessDenied') });
+      const receipts = (await Array.fromAsync(world.vault.list(`deliveries/${member}/`))).map(({ key }) => key);
+      expect(receipts.filter((key) => key.endsWith('.json'))).toEqual([]);
+    } finally {
+      await grantAgain();
+    }
+    expect(await world.deliver()).toEqual({ status: 'SUCCEEDED' });
+    expect(await world.lacking(member)).toEqual([]);
+  });
 
   /** `ledgerhold verify --vault s3://…` of a member's share, by whoever may read its bucket. */
   async function verified(member: string): Promise<Said> {

@@ -122,18 +122,14 @@ describeWith('ministack', 'the app, where IAM decides about every call', (python
     ['StartCapture', 'rds:CreateDBSnapshot'],
     ['PollCapture', 'rds:DescribeDBSnapshots'],
     ['SealManifest', 'kms:Sign'],
-  ])(
-    'without one grant a run fails: %s may not %s',
-    async (name, action) => {
-      const grantAgain = await withholdGrant(iam, name, action);
-      try {
-        const ended = await network.run({ run: runAt('2026-11-24T17:00:00Z') });
-        expect(ended.status).toBe('FAILED');
-        expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
-      } finally {
-        await grantAgain();
-      }
-    },
-    120_000,
-  );
+  ])('without one grant a run fails: %s may not %s', async (name, action) => {
+    const grantAgain = await withholdGrant(iam, name, action);
+    try {
+      const ended = await network.run({ run: runAt('2026-11-24T17:00:00Z') });
+      expect(ended.status).toBe('FAILED');
+      expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
+    } finally {
+      await grantAgain();
+    }
+  });
 });

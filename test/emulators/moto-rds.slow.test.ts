@@ -77,43 +77,35 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     ['instance', 'ledger', 'postgres', ['restore', 'done']],
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
-  ] as const)(
-    '%s %s is captured, known by its tags and restored beside itself',
-    async (kind, id, engine, steps) => {
-      const target = await capturedTarget({ kind, id }, `${id}-node-1-1`, place());
-      expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
-      const found = await createSnapshotCopies(client).snapshot(target);
-      expect([found?.status, hasSnapshotTags(target, found?.tags ?? {})]).toEqual(['available', true]);
-      const copy = await restored(target, place());
-      expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
-      expect((await restored(target, place())).steps).toEqual(['done']);
-    },
-    60_000,
-  );
+  ] as const)('%s %s is captured, known by its tags and restored beside itself', async (kind, id, engine, steps) => {
+    const target = await capturedTarget({ kind, id }, `${id}-node-1-1`, place());
+    expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
+    const found = await createSnapshotCopies(client).snapshot(target);
+    expect([found?.status, hasSnapshotTags(target, found?.tags ?? {})]).toEqual(['available', true]);
+    const copy = await restored(target, place());
+    expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
+    expect((await restored(target, place())).steps).toEqual(['done']);
+  });
 
   test.each([
     ['instance', 'ledger', ['restore', 'done']],
     ['cluster', 'aurora', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', ['restore', 'done']],
-  ] as const)(
-    '%s %s goes back to a time in its log, beside itself',
-    async (kind, id, steps) => {
-      const asked = Date.now();
-      const reach = await createLogWindowReader(client)({ kind, id });
-      if (reach === undefined) throw new Error(`${id} has a log`);
-      // The server's clock is this one, told in whole seconds.
-      expect(reach.now).toBeGreaterThan(asked - 1000);
-      expect(reach.now).toBeLessThan(Date.now() + 1000);
-      expect(reach.from).toBeLessThanOrEqual(reach.to);
-      const captured = await capturedTarget({ kind, id }, `${id}-at-a-time`, place());
-      const log = { source: id, to: Instant.parse(formatIsoSeconds(reach.to - 1000)) };
-      const copy = await restored({ ...captured, log }, place());
-      expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(`${id}-at-a-time`) } } });
-      expect(copy.found?.tags).toMatchObject({ 'ledgerhold:restored-to': log.to });
-      expect((await restored({ ...captured, log }, place())).steps).toEqual(['done']);
-    },
-    60_000,
-  );
+  ] as const)('%s %s goes back to a time in its log, beside itself', async (kind, id, steps) => {
+    const asked = Date.now();
+    const reach = await createLogWindowReader(client)({ kind, id });
+    if (reach === undefined) throw new Error(`${id} has a log`);
+    // The server's clock is this one, told in whole seconds.
+    expect(reach.now).toBeGreaterThan(asked - 1000);
+    expect(reach.now).toBeLessThan(Date.now() + 1000);
+    expect(reach.from).toBeLessThanOrEqual(reach.to);
+    const captured = await capturedTarget({ kind, id }, `${id}-at-a-time`, place());
+    const log = { source: id, to: Instant.parse(formatIsoSeconds(reach.to - 1000)) };
+    const copy = await restored({ ...captured, log }, place());
+    expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(`${id}-at-a-time`) } } });
+    expect(copy.found?.tags).toMatchObject({ 'ledgerhold:restored-to': log.to });
+    expect((await restored({ ...captured, log }, place())).steps).toEqual(['done']);
+  });
 
   test('a cluster’s snapshot that is gone is missed, and nothing is restored of it', async () => {
     const target = await capturedTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());

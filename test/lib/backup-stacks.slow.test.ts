@@ -181,7 +181,6 @@ test.each(['strong', 'both', 'weak'])(
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
     expect(() => app.synth()).not.toThrow();
   },
-  60_000,
 );
 
 test('each key says what it is for and what is lost with it, in fields that outlive the stack', () => {

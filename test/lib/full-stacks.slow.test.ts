@@ -22,16 +22,12 @@ test.each([
   ['many small nodes', 60, 1],
   ['nodes of 4 components', 50, 4],
   ['the largest nodes', 10, 31],
-])(
-  'stacks full of %s have at most 500 resources, the first of them and the others',
-  (_, count, components) => {
-    const config = network(count, components);
-    const stacks = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
-    expect(stacks.length).toBeGreaterThan(1);
-    expect(stacks.length).toBe(groupNodes(config).length);
-    const resources = stacks.map((stack) => Object.keys(Template.fromStack(stack).toJSON()['Resources']).length);
-    process.stdout.write(`resources of the stacks: ${resources.join(', ')}\n`);
-    for (const each of resources) expect(each).toBeLessThanOrEqual(RESOURCES);
-  },
-  240_000,
-);
+])('stacks full of %s have at most 500 resources, the first of them and the others', (_, count, components) => {
+  const config = network(count, components);
+  const stacks = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
+  expect(stacks.length).toBeGreaterThan(1);
+  expect(stacks.length).toBe(groupNodes(config).length);
+  const resources = stacks.map((stack) => Object.keys(Template.fromStack(stack).toJSON()['Resources']).length);
+  process.stdout.write(`resources of the stacks: ${resources.join(', ')}\n`);
+  for (const each of resources) expect(each).toBeLessThanOrEqual(RESOURCES);
+});

@@ -35,25 +35,21 @@ test.each([
   ['ChainTooWide', chain(`validators: [${VALIDATORS.join(', ')}]`)],
   ['RpcOutOfReach', chain('validators: [{ name: a, rpc: { env: RPC } }]')],
   ['ConfigInvalid', participant('P_1')],
-])(
-  '%s of a config is printed without lines of code',
-  async (name, node) => {
-    const file = join(folder, `${name}.yaml`);
-    await writeFile(file, `network: acme\nnodes: [${node}]\n`);
-    let thrown: unknown;
-    try {
-      build(file);
-    } catch (error) {
-      thrown = error;
-    }
-    expect(thrown).toMatchObject({ name });
-    // Node prints an error that nobody catches like this.
-    const lines = inspect(thrown).split('\n');
-    expect(lines.filter((line) => /^\s+at /.test(line))).toEqual([]);
-    expect(lines.length).toBeLessThan(5);
-  },
-  60_000,
-);
+])('%s of a config is printed without lines of code', async (name, node) => {
+  const file = join(folder, `${name}.yaml`);
+  await writeFile(file, `network: acme\nnodes: [${node}]\n`);
+  let thrown: unknown;
+  try {
+    build(file);
+  } catch (error) {
+    thrown = error;
+  }
+  expect(thrown).toMatchObject({ name });
+  // Node prints an error that nobody catches like this.
+  const lines = inspect(thrown).split('\n');
+  expect(lines.filter((line) => /^\s+at /.test(line))).toEqual([]);
+  expect(lines.length).toBeLessThan(5);
+});
 
 test('a backup of the package is one of its class', async () => {
   const file = join(folder, 'well.yaml');

@@ -166,15 +166,11 @@ describe('a service that is throttled', () => {
     ['promote', secrets],
     ['start identities', kms],
     ['seal', kms],
-  ])(
-    'is asked again by %s: %s',
-    async (at, error) => {
-      const { calls, run } = backup(failing(at, error, 1));
-      await run();
-      expect(calls.filter((call) => call === at)).toHaveLength(2);
-    },
-    15_000,
-  );
+  ])('is asked again by %s: %s', async (at, error) => {
+    const { calls, run } = backup(failing(at, error, 1));
+    await run();
+    expect(calls.filter((call) => call === at)).toHaveLength(2);
+  });
 });
 
 describe('a failure', () => {
