@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../src/core/names.ts';
-import { storePieces } from '../src/features/backup/capture/pieces.ts';
+import { storeChunks } from '../src/features/backup/capture/chunks.ts';
 import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { sha256 } from '../src/io/digest.ts';
 import { createFolderVault } from '../src/local/folder-vault.ts';
@@ -32,7 +32,7 @@ export async function run(): Promise<BenchResult> {
         const vault = createFolderVault(join(folder, 'vault'));
         const pieces = await listArchiveChunks(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
         const form = { name: '.tar', content: STATE_CONTENT, earlier: new Map(), recipients: sha256(Buffer.from('')) };
-        await storePieces({ vault, encryption, clock: { now: () => new Date() }, env: {} }, order, pieces, form);
+        await storeChunks({ vault, encryption, clock: { now: () => new Date() }, env: {} }, order, pieces, form);
       },
       peer: async () => {
         const command = 'tar -cf - -C "$1" . | zstd -q -1 -o "$2"';

@@ -8,16 +8,16 @@ const toCamelCase = (name: string): string => name.replaceAll(/-(.)/g, (_, lette
 
 /**
  * Lists for those that must not load all ledgers, by file: steps need only orders and protocols, and `--help` only the names
- * of verbs.
+ * of commands.
  */
 export function renderLedgerLists(): Readonly<Record<string, string>> {
   const names = ledgers.flatMap(({ keeps, name }) => (keeps === 'sets' ? [name] : [])).sort();
   const orderings = names.map((name) => `export { ${toCamelCase(name)}Ordering } from '../${name}/ordering.ts';\n`);
   const protocols = names.map((name) => `export { ${toCamelCase(name)} } from '../${name}/${name}.ts';\n`);
-  const verbs = ledgers.flatMap((ledger) => {
-    if (ledger.keeps !== 'sets' || (ledger.verbs ?? []).length === 0) return [];
-    const names = ledger.verbs?.map(({ name }) => `'${name}'`).join(', ');
-    const fields = [`title: '${ledger.protocol.title}'`, `verbs: [${names}]`];
+  const commands = ledgers.flatMap((ledger) => {
+    if (ledger.keeps !== 'sets' || (ledger.commands ?? []).length === 0) return [];
+    const names = ledger.commands?.map(({ name }) => `'${name}'`).join(', ');
+    const fields = [`title: '${ledger.protocol.title}'`, `commands: [${names}]`];
     const line = `export const ${toCamelCase(ledger.name)} = { ${fields.join(', ')} };\n`;
     // As the formatter has it.
     return [
@@ -32,7 +32,7 @@ export function renderLedgerLists(): Readonly<Record<string, string>> {
     'src/protocols/lists/on-aws.ts': [HEAD, ...onAws].join(''),
     'src/protocols/lists/orderings.ts': [HEAD, ...orderings].join(''),
     'src/protocols/lists/protocols.ts': [HEAD, ...protocols].join(''),
-    'src/protocols/lists/verbs.ts': [HEAD, ...verbs].join(''),
+    'src/protocols/lists/commands.ts': [HEAD, ...commands].join(''),
   };
 }
 

@@ -1,4 +1,4 @@
-import * as ledgers from '../protocols/lists/verbs.ts';
+import * as ledgers from '../protocols/lists/commands.ts';
 import type { CommandModule } from './command.ts';
 
 export interface CommandEntry {
@@ -97,9 +97,9 @@ export const COMMANDS: readonly CommandEntry[] = [
     summary: 'replicate and restore the database of a Core Lightning node',
     load: () => import('./commands/lightning/lightning.ts'),
   },
-  ...Object.entries(ledgers).map(([name, { title, verbs }]) => ({
+  ...Object.entries(ledgers).map(([name, { title, commands }]) => ({
     name,
-    summary: `commands for ${title}: ${verbs.join(', ')}`,
+    summary: `commands for ${title}: ${commands.join(', ')}`,
     load: () => import('./commands/ledger-commands.ts'),
   })),
   {

@@ -8,7 +8,7 @@ import {
   type HandlerFactory,
 } from './command.ts';
 import { COMMANDS } from './commands.ts';
-import { exitCodeTable } from './render/exit-codes.ts';
+import { formatExitCodes } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
 
 /** Runs a command's handler with the parsed global flags. */
@@ -41,7 +41,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, perfor
       // Our own message has a remedy.
       outputError: () => {},
     })
-    .addHelpText('afterAll', exitCodeTable())
+    .addHelpText('afterAll', formatExitCodes())
     .exitOverride()
     .hook('preSubcommand', (_program, subcommand) => defineCommand(subcommand, perform));
   for (const { name, summary } of COMMANDS) cli.command(name).description(summary);

@@ -1,8 +1,9 @@
 import { CommanderError } from 'commander';
 import type { Clock } from '../core/ports.ts';
+import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
-import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts'; import { type ExitCode, getExitCode } from './exit-codes.ts';
+import { type ExitCode, getExitCode } from './exit-codes.ts';
 import { createProgram } from './program.ts';
 import { createScreen, type Screen, type Streams } from './render/screen.ts';
 

@@ -71,9 +71,9 @@ export interface DumpCommandPorts extends LedgerCommandPorts {
 export interface LedgerCommandResult {
   /** For `--json`, in capitals, such as `IN_SYNC`. */
   readonly code: string;
-  readonly nouns: Readonly<Record<string, unknown>>;
+  readonly data: Readonly<Record<string, unknown>>;
   /** The human-readable output, line by line. */
   readonly text: readonly string[];
   /** Absent on success. `violation`: a check failed. `unknown`: the result could not be determined. */
-  readonly ends?: 'violation' | 'unknown';
+  readonly status?: 'violation' | 'unknown';
 }

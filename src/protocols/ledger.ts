@@ -47,7 +47,7 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   /** Checks of `doctor`, in addition to those of databases. */
   readonly checks?: readonly NodeCheck<Node>[];
   /** Ledger-specific CLI commands: `ledgerhold <ledger name> <command>`. */
-  readonly verbs?: readonly LedgerCommand<Node, DumpCommandPorts>[];
+  readonly commands?: readonly LedgerCommand<Node, DumpCommandPorts>[];
   /**
    * Checks that the old node is stopped before a restore. Default: the restore relies on the operator's confirmation.
    */

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
 import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
-import { takeDatabase } from '../../src/features/backup/capture/database-capture.ts';
+import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
 import { readDump } from '../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
@@ -60,7 +60,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
       bytesPerSecond: undefined,
     };
     const watch = { signal: AbortSignal.any([]), progress: () => {} };
-    return (await takeDatabase(database, order, ports, watch)).artifacts;
+    return (await captureDatabase(database, order, ports, watch)).artifacts;
   };
 
   const heldBy = async (vault: MemoryVault, [artifact]: readonly Artifact[]): Promise<Set<string>> => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { chooseFrom } from '../../src/features/restore/plan/choose-set.ts';
+import { chooseStoredSet } from '../../src/features/restore/plan/choose-set.ts';
 import { loadConfig } from '../../src/features/shared/config.ts';
 import { openVaultSigner, readConfigPublicKeys } from '../../src/features/shared/signing-keys.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
@@ -139,7 +139,7 @@ describe('a signing key that was lost', () => {
   test('keeps nothing from being restored that its public key proves, and that key is asked for', async () => {
     const common = { vault: vault(), protocolNamed: () => toyProtocol, full: false, note: () => {} };
     const choose = (...publicKeys: string[]) =>
-      chooseFrom('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
+      chooseStoredSet('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
     await expect(choose(next.publicKey)).rejects.toMatchObject({
       name: 'SignerUnknown',
       remedy: expect.stringContaining('--public-key EARLIER NEWER'),

@@ -2,7 +2,11 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { SecretMissing } from '../../src/config/secrets.ts';
-import { refuseSnapshots, snapshotCall, snapshotSources } from '../../src/features/backup/snapshot-sources.ts';
+import {
+  assertLocalCaptureSupported,
+  describeSnapshotCall,
+  listRdsSources,
+} from '../../src/features/backup/snapshot-sources.ts';
 import {
   getNode,
   type LoadedConfig,
@@ -86,9 +90,11 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
-    expect(snapshotSources(prepared.node).map(snapshotCall)).toEqual(['rds:CreateDBClusterSnapshot of my-db']);
-    expect(() => refuseSnapshots(prepared)).toThrow(NotSupportedYet);
-    expect(() => refuseSnapshots({ ...prepared, node: { ...prepared.node, components: {} } })).not.toThrow();
+    expect(listRdsSources(prepared.node).map(describeSnapshotCall)).toEqual(['rds:CreateDBClusterSnapshot of my-db']);
+    expect(() => assertLocalCaptureSupported(prepared)).toThrow(NotSupportedYet);
+    expect(() =>
+      assertLocalCaptureSupported({ ...prepared, node: { ...prepared.node, components: {} } }),
+    ).not.toThrow();
   });
 
   test('with a database in RDS is backed up on this machine if its writers are stopped, but takes no dumps of others', async () => {
@@ -97,8 +103,8 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
       .replace(mediator, 'rdsCluster: my-db, positions: { url: { env: MEDIATOR_DB_URL } }')
       .replace('    components:', '    quiesce: { stop: stop-all, start: start-all }\n    components:');
     const prepared = await prepare(urls, text);
-    expect(() => refuseSnapshots(prepared)).not.toThrow();
-    expect(() => refuseSnapshots(prepared, true)).toThrow(NotSupportedYet);
+    expect(() => assertLocalCaptureSupported(prepared)).not.toThrow();
+    expect(() => assertLocalCaptureSupported(prepared, true)).toThrow(NotSupportedYet);
   });
 
   test('gives the workflow names alone', async () => {

@@ -1,8 +1,8 @@
-import { parseConfig } from '../../src/config/parse.ts';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { parseConfig } from '../../src/config/parse.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { serve } from '../support/loopback.ts';
 import { newKeys } from '../support/sets/toy-sets.ts';

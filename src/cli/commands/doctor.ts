@@ -32,7 +32,10 @@ export function define(command: Command, act: HandlerFactory): void {
 async function runCommand(cli: CliContext, options: Options): Promise<CommandResult> {
   const report =
     options.beforeDeploy === true
-      ? await runDeployDoctor(createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseForDeployment)), options)
+      ? await runDeployDoctor(
+          createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli, parseForDeployment)),
+          options,
+        )
       : await runDoctor(await loadContext(cli, options), options);
   return {
     exit: pickWorstExitCode(report.problemKinds.map((kind) => BY_KIND[kind])),

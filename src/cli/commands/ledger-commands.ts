@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { type LedgerCommandRequest, runLedgerCommand } from '../../features/restore/ledger-command.ts';
-import { refuseMixed } from '../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../features/restore/plan/choose-set.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
@@ -10,7 +10,7 @@ const EXITS = { done: 0, violation: 1, unknown: 3 } as const;
 /** Adds the subcommands of the ledger that has the name of `parent`. */
 export function define(parent: Command, act: HandlerFactory): void {
   const ledger = parent.name();
-  for (const command of getSetLedger(ledger).verbs ?? []) {
+  for (const command of getSetLedger(ledger).commands ?? []) {
     const subcommand = parent.command(command.name).description(command.summary);
     subcommand.option('--node <name>', 'the node, if there are several');
     for (const { flags, about, isRequired } of command.options ?? []) {
@@ -23,8 +23,8 @@ export function define(parent: Command, act: HandlerFactory): void {
 
 async function run(cli: CliContext, request: LedgerCommandRequest): Promise<CommandResult> {
   const { node, set, publicKey } = request.options;
-  refuseMixed(node, typeof set === 'string' ? set : undefined);
+  assertSetBelongsToNode(node, typeof set === 'string' ? set : undefined);
   const ctx = await loadContext(cli, typeof publicKey === 'object' ? { publicKey } : {});
-  const { code, nouns: data, text, ends = 'done' } = await runLedgerCommand(ctx, request);
+  const { code, data: data, text, status: ends = 'done' } = await runLedgerCommand(ctx, request);
   return { exit: EXITS[ends], code, data, text, schema: request.command.schema };
 }

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import type { VerifyFlags } from './verify-sets.ts';
 import { withoutNewSpaceGrowth } from '../../io/new-space.ts';
 import type { HandlerFactory } from '../command.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
+import type { VerifyFlags } from './verify-vault.ts';
 
 interface DumpsFlag {
   readonly dumps?: readonly string[];
@@ -31,8 +31,8 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(
       act<VerifyFlags & DumpsFlag>(async (cli, { dumps, ...flags }, sets) => {
         if (dumps !== undefined) return (await import('./verify-dumps.ts')).runVerifyDumps(cli, dumps, flags, sets);
-        const handler = await withoutNewSpaceGrowth(() => import('./verify-sets.ts'));
-        return handler.verifyVerb(cli, flags, sets);
+        const handler = await withoutNewSpaceGrowth(() => import('./verify-vault.ts'));
+        return handler.runVerify(cli, flags, sets);
       }),
     );
 }

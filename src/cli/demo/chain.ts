@@ -6,25 +6,25 @@ import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
 import { startProgram } from '../../io/process/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import type { CliContext, CommandResult } from '../command.ts';
-import { drillVerb } from '../commands/restore/drill.ts';
+import { runDrillCommand } from '../commands/restore/drill.ts';
 import { backup } from '../commands/sets/backup.ts';
-import { verifyVerb } from '../commands/verify-sets.ts';
+import { runVerify } from '../commands/verify-vault.ts';
 import { getExitCode } from '../exit-codes.ts';
 import { formatFailure, toFailureJson } from '../render/failure.ts';
 import { FailureJson } from './json.ts';
 import { showMembers, showMembersJoin } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
-import { noChainText, noGethText } from './render.ts';
-import type { ChainShown, Show } from './results.ts';
-import { DEMO_FILES, type DemoWorld } from './world.ts';
+import { formatChainDrillSkipped, formatChainSkipped } from './render.ts';
+import type { ChainResults, RunStep } from './results.ts';
+import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 /** Few blocks, so that the demo is quick and has several files. */
 const HEIGHTS = { first: 100, second: 150 };
 
 /** Undefined, with a note, if no node for a chain is installed. */
-export async function showChain({ cli, chain }: DemoWorld, show: Show): Promise<ChainShown | undefined> {
+export async function showChain({ cli, chain }: DemoSetup, show: RunStep): Promise<ChainResults | undefined> {
   if (chain === undefined) {
-    for (const line of noChainText()) cli.note(line);
+    for (const line of formatChainSkipped()) cli.note(line);
     return undefined;
   }
   const run = (slot: string) => backup(cli, { node: CHAIN_NODE, slot, reason: 'manual' });
@@ -35,19 +35,21 @@ export async function showChain({ cli, chain }: DemoWorld, show: Show): Promise<
   if (last === undefined) throw new TypeError('the demo’s chain has two validators');
   await chain.stopNode(last.name);
   await chain.grow(HEIGHTS.second);
-  const stalled = await show(`chain: the same with ${last.name} stopped`, 4, () => stall(() => run('demo-2')));
+  const stalled = await show(`chain: the same with ${last.name} stopped`, 4, () =>
+    expectStalledBackup(() => run('demo-2')),
+  );
   await chain.startNode(last.name);
   const second = await show(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
   const members = await showMembers(cli, show);
-  const proof = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
+  const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await show('verify --deep: every position, every block', 0, () =>
-    verifyVerb(cli, { ...proof, all: true, deep: true }, []),
+    runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),
   );
   return { first, stalled, second, members, verify, drill: await showDrill(cli, show) };
 }
 
 /** The run must end with `ConsensusStalled`. Throws any other error. */
-async function stall(run: () => Promise<CommandResult>): Promise<CommandResult> {
+async function expectStalledBackup(run: () => Promise<CommandResult>): Promise<CommandResult> {
   try {
     return await run();
   } catch (error) {
@@ -58,14 +60,14 @@ async function stall(run: () => Promise<CommandResult>): Promise<CommandResult> 
   }
 }
 
-async function showDrill(cli: CliContext, show: Show): Promise<CommandResult | undefined> {
+async function showDrill(cli: CliContext, show: RunStep): Promise<CommandResult | undefined> {
   const binary = await findGeth(cli);
   if (binary !== undefined) {
     return show('drill: geth executes every block, and gets the same state', 0, () =>
-      drillVerb(cli, { node: CHAIN_NODE, binary }),
+      runDrillCommand(cli, { node: CHAIN_NODE, binary }),
     );
   }
-  for (const line of noGethText()) cli.note(line);
+  for (const line of formatChainDrillSkipped()) cli.note(line);
   return undefined;
 }
 
@@ -81,16 +83,16 @@ async function findGeth({ env }: Pick<CliContext, 'env'>): Promise<string | unde
       if (error instanceof ClientMissing) return undefined;
       throw error;
     });
-    if (found !== undefined && (await knowsCancun(found, env))) return found;
+    if (found !== undefined && (await supportsCancun(found, env))) return found;
   }
   return undefined;
 }
 
 /** GoQuorum's program is also called geth, and has older versions. */
-async function knowsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
+async function supportsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
   const program = startProgram({ argv: [geth, '--version'], environment });
-  const said = await text(program.stdout);
+  const output = await text(program.stdout);
   await program.ended;
-  const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(said) ?? [];
+  const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(output) ?? [];
   return Number(major) > 1 || Number(minor) >= 14;
 }

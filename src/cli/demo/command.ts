@@ -1,24 +1,24 @@
 import type { Command } from 'commander';
 import { defineError } from '../../core/errors.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
-import { drillVerb } from '../commands/restore/drill.ts';
+import { runDrillCommand } from '../commands/restore/drill.ts';
 import { backup } from '../commands/sets/backup.ts';
-import { plan } from '../commands/sets/plan.ts';
-import { verifyVerb } from '../commands/verify-sets.ts';
+import { runPlan } from '../commands/sets/plan.ts';
+import { runVerify } from '../commands/verify-vault.ts';
 import { showChain } from './chain.ts';
-import { flippedBit, reversedPair } from './damage.ts';
-import { DemoJson, demoNouns } from './json.ts';
+import { verifyFlippedBit, verifyReversedOrder } from './damage.ts';
+import { DemoJson, toDemoJson } from './json.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
-import { damageText, demoText, worldText } from './render.ts';
+import { formatDamage, formatDemoSetup, formatDemoSummary } from './render.ts';
 import { showRestore } from './restore.ts';
-import type { Damage, Show, Shown } from './results.ts';
-import { DEMO_FILES, type DemoWorld, startDemoWorld } from './world.ts';
+import type { Damage, DemoResults, RunStep } from './results.ts';
+import { DEMO_FILES, type DemoSetup, startDemo } from './setup.ts';
 
 /** A part of the demo did not end as expected. */
 export const DemoFailed = defineError('DemoFailed', 'violation');
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(demo));
+  command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(runDemo));
 }
 
 export interface DemoFlags {
@@ -26,45 +26,51 @@ export interface DemoFlags {
 }
 
 /** Runs the demo and stops its servers. The vault and the keys remain in `.ledgerhold/demo`. */
-export async function demo(cli: CliContext, flags: DemoFlags): Promise<CommandResult> {
-  const began = performance.now();
+export async function runDemo(cli: CliContext, flags: DemoFlags): Promise<CommandResult> {
+  const startedAt = performance.now();
   cli.note('Starting a toy Splice validator and the nodes of a chain …');
-  const world = await startDemoWorld(cli, flags.pglite === true);
+  const world = await startDemo(cli, flags.pglite === true);
   try {
-    for (const line of worldText(world)) cli.note(line);
-    const parts = await showAll(world);
-    const shown = { ...parts, milliseconds: performance.now() - began };
-    return { exit: 0, code: 'DEMO_DONE', data: demoNouns(shown), schema: DemoJson, text: demoText(shown) };
+    for (const line of formatDemoSetup(world)) cli.note(line);
+    const parts = await runDemoParts(world);
+    const results = { ...parts, milliseconds: performance.now() - startedAt };
+    return {
+      exit: 0,
+      code: 'DEMO_DONE',
+      data: toDemoJson(results),
+      schema: DemoJson,
+      text: formatDemoSummary(results),
+    };
   } finally {
     await world.stop();
   }
 }
 
-async function showAll(world: DemoWorld): Promise<Omit<Shown, 'milliseconds'>> {
+async function runDemoParts(world: DemoSetup): Promise<Omit<DemoResults, 'milliseconds'>> {
   const { cli, dumper } = world;
-  const show = shower(cli);
+  const show = createStepRunner(cli);
   const parts = dumper === undefined ? {} : { dumper };
-  await show('plan: the order, and the reason', 0, () => plan(cli, { node: VALIDATOR_NODE }, parts));
+  await show('plan: the order, and the reason', 0, () => runPlan(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
   const sealed = await show('backup: capture in that order, seal', 0, () => backup(cli, request, parts));
-  const proof = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
-  const verified = await show('verify: every byte, only with the public key', 0, () => verifyVerb(cli, proof, []));
-  const flipped = await showDamage('a copy of the vault with one wrong bit', cli, () => flippedBit(world));
-  const reversed = await showDamage('a set captured in the wrong order', cli, () => reversedPair(world));
-  const trial = { identity: DEMO_FILES.identity };
-  const drilled = await show('drill: restore it in isolation', 0, () => drillVerb(cli, trial));
+  const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], all: true };
+  const verified = await show('verify: every byte, only with the public key', 0, () => runVerify(cli, verifyFlags, []));
+  const flipped = await showDamage('a copy of the vault with one wrong bit', cli, () => verifyFlippedBit(world));
+  const reversed = await showDamage('a set captured in the wrong order', cli, () => verifyReversedOrder(world));
+  const drillFlags = { identity: DEMO_FILES.identity };
+  const drilled = await show('drill: restore it in isolation', 0, () => runDrillCommand(cli, drillFlags));
   const chain = await showChain(world, show);
   const restored = await showRestore(world, show);
   return { backup: sealed, verify: verified, flipped, reversed, drill: drilled, chain, restore: restored };
 }
 
-function shower(cli: CliContext): Show {
+function createStepRunner(cli: CliContext): RunStep {
   return async (title, exit, command) => {
     cli.note('');
     cli.note(`— ${title}`);
-    const outcome = await command();
-    for (const line of outcome.text) cli.note(`  ${line}`);
-    return expected(title, exit, outcome);
+    const result = await command();
+    for (const line of result.text) cli.note(`  ${line}`);
+    return assertExitCode(title, exit, result);
   };
 }
 
@@ -72,15 +78,15 @@ async function showDamage(title: string, cli: CliContext, work: () => Promise<Da
   cli.note('');
   cli.note(`— ${title}`);
   const damage = await work();
-  for (const line of damageText(damage)) cli.note(`  ${line}`);
-  expected(title, 1, damage.found);
+  for (const line of formatDamage(damage)) cli.note(`  ${line}`);
+  assertExitCode(title, 1, damage.found);
   return damage;
 }
 
-function expected(title: string, exit: number, outcome: CommandResult): CommandResult {
-  if (outcome.exit === exit) return outcome;
+function assertExitCode(title: string, exit: number, result: CommandResult): CommandResult {
+  if (result.exit === exit) return result;
   throw new DemoFailed(
-    `"${title}" exited with ${outcome.exit} (${outcome.code}), not with ${exit}: ${outcome.text.join(' ')}`,
+    `"${title}" exited with ${result.exit} (${result.code}), not with ${exit}: ${result.text.join(' ')}`,
     'Run it again. If it fails again, please report it with its output.',
   );
 }

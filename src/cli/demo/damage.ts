@@ -11,22 +11,22 @@ import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
 import type { CliContext, CommandResult } from '../command.ts';
-import { verifyVerb } from '../commands/verify-sets.ts';
+import { runVerify } from '../commands/verify-vault.ts';
 import { loadContext } from '../context.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import type { Damage } from './results.ts';
-import { DEMO_FILES, type DemoWorld } from './world.ts';
+import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
-export async function flippedBit({ cli }: DemoWorld): Promise<Damage> {
-  return inScratch(async (vault) => {
+export async function verifyFlippedBit({ cli }: DemoSetup): Promise<Damage> {
+  return withScratchVault(async (vault) => {
     await cp(join(cli.cwd, DEMO_FILES.vault), vault, { recursive: true });
     const { manifest } = await findSet(createFolderVault(vault), 'latest');
     const [artifact] = manifest.value.components.find(({ role }) => role === 'participant')?.artifacts ?? [];
     if (artifact === undefined) throw new TypeError('the set has no participant');
     const at = Math.floor(artifact.size / 2);
-    await flip(join(vault, artifact.key), at);
-    return { what: `one bit of byte ${at} of ${artifact.key}`, found: await proved(cli, vault) };
+    await flipBit(join(vault, artifact.key), at);
+    return { what: `one bit of byte ${at} of ${artifact.key}`, found: await verifyScratchVault(cli, vault) };
   });
 }
 
@@ -34,32 +34,32 @@ export async function flippedBit({ cli }: DemoWorld): Promise<Damage> {
  * Captures a set in the wrong order while the app keeps writing, like a tool that ignores the order. Sealing
  * succeeds, and `verify` must find the violation.
  */
-export async function reversedPair({ cli, network, dumper = PG_DUMP }: DemoWorld): Promise<Damage> {
-  return inScratch(async (vault) => {
+export async function verifyReversedOrder({ cli, network, dumper = PG_DUMP }: DemoSetup): Promise<Damage> {
+  return withScratchVault(async (vault) => {
     const ctx = await loadContext(cli);
     const elsewhere = { ...ctx, config: { ...ctx.config, vault: { folder: vault } } };
     const prepared = await prepareNode(elsewhere, getNode(ctx.config, VALIDATOR_NODE));
     const { clock, env, signal } = cli;
-    const later: Dumper['dump'] = async (...dump) => {
+    const dumpAfterNextUpdate: Dumper['dump'] = async (...dump) => {
       await network.load.waitForOffset(network.load.ingested + 1n);
       return dumper.dump(...dump);
     };
-    const world = { clock, env, signal, onCapture: () => {}, protocolNamed: believed };
+    const deps = { clock, env, signal, onCapture: () => {}, protocolNamed: getReversedProtocol };
     const request = { slot: toSlot(clock.now()), reason: 'manual' } as const;
-    await runBackup(elsewhere, prepared, request, { ...world, dumper: { ...dumper, dump: later } });
-    return { what: 'the participant first, then the app', found: await proved(cli, vault) };
+    await runBackup(elsewhere, prepared, request, { ...deps, dumper: { ...dumper, dump: dumpAfterNextUpdate } });
+    return { what: 'the participant first, then the app', found: await verifyScratchVault(cli, vault) };
   });
 }
 
-const believed = (name: string): Protocol => {
+const getReversedProtocol = (name: string): Protocol => {
   const real = getProtocol(name);
   return { ...real, order: real.order.map(([before, after]) => [after, before] as const), laws: [] };
 };
 
-const proved = (cli: CliContext, vault: string): Promise<CommandResult> =>
-  verifyVerb(cli, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
+const verifyScratchVault = (cli: CliContext, vault: string): Promise<CommandResult> =>
+  runVerify(cli, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
 
-async function inScratch<T>(work: (vault: string) => Promise<T>): Promise<T> {
+async function withScratchVault<T>(work: (vault: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-demo-'));
   try {
     return await work(join(folder, 'vault'));
@@ -68,7 +68,7 @@ async function inScratch<T>(work: (vault: string) => Promise<T>): Promise<T> {
   }
 }
 
-async function flip(path: string, at: number): Promise<void> {
+async function flipBit(path: string, at: number): Promise<void> {
   const file = await open(path, 'r+');
   try {
     const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at);

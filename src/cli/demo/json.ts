@@ -5,8 +5,8 @@ import { ApplyJson } from '../../features/restore/apply-json.ts';
 import { DrillJson } from '../../features/restore/drill/json.ts';
 import { RestorePlanJson } from '../../features/restore/plan/json.ts';
 import { VerifyJson } from '../../features/verify/backups-json.ts';
-import { type ChainShown, type RestoreShown, type Shown, violationsOf } from './results.ts';
-import { DEMO_FILES } from './world.ts';
+import { type ChainResults, type DemoResults, listViolations, type RestoreResults } from './results.ts';
+import { DEMO_FILES } from './setup.ts';
 
 export const FailureJson = z.object({
   error: z.object({
@@ -41,7 +41,7 @@ export const DemoJson = z.object({
   milliseconds: z.int(),
 });
 
-export function demoNouns({
+export function toDemoJson({
   backup,
   verify,
   flipped,
@@ -50,21 +50,21 @@ export function demoNouns({
   chain,
   restore,
   milliseconds,
-}: Shown): Record<string, unknown> {
+}: DemoResults): Record<string, unknown> {
   return {
     backup: backup.data,
     verify: verify.data,
     drill: drill.data,
-    flipped: { what: flipped.what, violations: violationsOf(flipped.found) },
-    reversed: { what: reversed.what, violations: violationsOf(reversed.found) },
-    chain: chain === undefined ? null : chainNouns(chain),
-    restore: restore === undefined ? null : restoreNouns(restore),
+    flipped: { what: flipped.what, violations: listViolations(flipped.found) },
+    reversed: { what: reversed.what, violations: listViolations(reversed.found) },
+    chain: chain === undefined ? null : toChainJson(chain),
+    restore: restore === undefined ? null : toRestoreJson(restore),
     files: DEMO_FILES,
     milliseconds: Math.round(milliseconds),
   };
 }
 
-const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainShown): Record<string, unknown> => ({
+const toChainJson = ({ first, stalled, second, members, verify, drill }: ChainResults): Record<string, unknown> => ({
   first: first.data,
   stalled: stalled.data,
   second: second.data,
@@ -77,7 +77,7 @@ const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainSho
   },
 });
 
-const restoreNouns = ({ plan, apply, damage, offsets }: RestoreShown): Record<string, unknown> => ({
+const toRestoreJson = ({ plan, apply, damage, offsets }: RestoreResults): Record<string, unknown> => ({
   damage,
   plan: plan.data,
   apply: apply.data,

@@ -2,11 +2,11 @@ import { formatCount } from '../../core/format-count.ts';
 import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
-import type { ChainShown, Damage, RestoreShown, Shown } from './results.ts';
-import { violationsOf } from './results.ts';
-import { DEMO_FILES, DEMO_FOLDER, type DemoWorld, shareOf } from './world.ts';
+import type { ChainResults, Damage, DemoResults, RestoreResults } from './results.ts';
+import { listViolations } from './results.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoSetup, getMemberVaultFolder } from './setup.ts';
 
-export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
+export function formatDemoSetup({ network: { engine, who, oauth, endpoint }, chain }: DemoSetup): string[] {
   const databases =
     engine.kind === 'postgres'
       ? `its own PostgreSQL ${engine.server.version}, port ${engine.server.port}: two databases in use`
@@ -17,7 +17,7 @@ export function worldText({ network: { engine, who, oauth, endpoint }, chain }: 
       ['  participant', who.id],
       ['  validator', `${endpoint.url} (a mock of Splice’s API)`],
       ['  OAuth2', `${oauth.issuer} (a mock identity provider)`],
-      ['  chain', chain === undefined ? NO_CHAIN : nodesText(chain)],
+      ['  chain', chain === undefined ? NO_CHAIN : formatChainNodes(chain)],
     ]),
     '  The validator is a toy. Backup, verification and restore are the real ones.',
   ];
@@ -25,39 +25,39 @@ export function worldText({ network: { engine, who, oauth, endpoint }, chain }: 
 
 const NO_CHAIN = `left out: npm has not installed ${ANVIL_PACKAGE} on this machine`;
 
-const nodesText = ({ monitor, validators }: NonNullable<DemoWorld['chain']>): string => {
+const formatChainNodes = ({ monitor, validators }: NonNullable<DemoSetup['chain']>): string => {
   const nodes = [monitor, ...validators].map(({ name, url }) => `${name} ${url}`).join(', ');
   return `${nodes} (real nodes, anvil; each makes the same blocks, without a consensus)`;
 };
 
-export const noChainText = (): string[] => [
+export const formatChainSkipped = (): string[] => [
   '',
   '— chain',
   `  ${NO_CHAIN}. It is a development package: run npm ci in a checkout of ledgerhold.`,
 ];
 
-export const noGethText = (): string[] => [
+export const formatChainDrillSkipped = (): string[] => [
   '',
   '— drill of the chain',
   '  not shown: there is no geth 1.14 or later on PATH. Every block is verified, but not executed again. With geth:',
   `    npx ledgerhold drill --node ${CHAIN_NODE} --config ${DEMO_FILES.config} --binary GETH`,
 ];
 
-export const noRestoreText = (): string[] => [
+export const formatRestoreSkipped = (): string[] => [
   '',
   '— restore over the damaged node',
   '  not shown: a restore needs PostgreSQL, and this demo uses PGlite. The drill above has restored the set. If you install',
   '  PostgreSQL, `npx ledgerhold demo` shows the restore too.',
 ];
 
-export const stoppedText = (damage: string): string[] => [
+export const formatNodeDamaged = (damage: string): string[] => [
   '',
   '— damage: the node is stopped, and its participant’s tables are dropped',
   `  a query of the node now fails with: ${damage}`,
   '  The restore prints steps for a person and commands to paste. Here the demo runs them itself.',
 ];
 
-export const goesOnText = ({ lost, restored, reached }: RestoreShown['offsets']): string[] => [
+export const formatNodeRestarted = ({ lost, restored, reached }: RestoreResults['offsets']): string[] => [
   '',
   '— the node is started again',
   `  it is at offset ${restored}, as in the set, and works again: it has reached ${reached}`,
@@ -65,12 +65,21 @@ export const goesOnText = ({ lost, restored, reached }: RestoreShown['offsets'])
   '  if it still has them. This toy makes new updates.',
 ];
 
-export const damageText = ({ what, found }: Damage): string[] => [
+export const formatDamage = ({ what, found }: Damage): string[] => [
   `${what}:`,
-  ...violationsOf(found).map((text) => `  found: ${text}`),
+  ...listViolations(found).map((text) => `  found: ${text}`),
 ];
 
-export function demoText({ backup, verify, flipped, reversed, drill, chain, restore, milliseconds }: Shown): string[] {
+export function formatDemoSummary({
+  backup,
+  verify,
+  flipped,
+  reversed,
+  drill,
+  chain,
+  restore,
+  milliseconds,
+}: DemoResults): string[] {
   const { set, bytes, verdict } = backup.data as { set: string; bytes: number; verdict: string };
   const { rtoMilliseconds } = drill.data as { rtoMilliseconds: number };
   return [
@@ -79,12 +88,12 @@ export function demoText({ backup, verify, flipped, reversed, drill, chain, rest
     ...formatTable([
       ['  backup', `${set}, ${formatBytes(bytes)}, order ${verdict}`],
       ['  verify', verify.code],
-      ['  one wrong bit', `found: ${count(violationsOf(flipped.found))}`],
-      ['  wrong order', `found: ${count(violationsOf(reversed.found))}`],
+      ['  one wrong bit', `found: ${formatViolationCount(listViolations(flipped.found))}`],
+      ['  wrong order', `found: ${formatViolationCount(listViolations(reversed.found))}`],
       ['  drill', `restored and checked; recovery took ${formatMilliseconds(rtoMilliseconds)}`],
-      ['  chain', chain === undefined ? NO_CHAIN : chainText(chain)],
-      ...(chain === undefined ? [] : [['  members', membersText(chain)]]),
-      ...(restore === undefined ? [] : [['  restore', restoreText(restore)]]),
+      ['  chain', chain === undefined ? NO_CHAIN : formatChainSummary(chain)],
+      ...(chain === undefined ? [] : [['  members', formatMembersSummary(chain)]]),
+      ...(restore === undefined ? [] : [['  restore', formatRestoreSummary(restore)]]),
     ]),
     '',
     `${DEMO_FOLDER} keeps the vault, the public key and the identity until the next demo. Look at them:`,
@@ -94,7 +103,7 @@ export function demoText({ backup, verify, flipped, reversed, drill, chain, rest
     ...(chain === undefined
       ? []
       : [
-          `  npx ledgerhold verify --vault ${shareOf('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json   as a member does`,
+          `  npx ledgerhold verify --vault ${getMemberVaultFolder('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json   as a member does`,
         ]),
     'Then try it with your own node:',
     '  npx ledgerhold init      writes a ledgerhold.yaml to fill in',
@@ -103,19 +112,20 @@ export function demoText({ backup, verify, flipped, reversed, drill, chain, rest
   ];
 }
 
-function chainText({ second, stalled, verify, drill }: ChainShown): string {
+function formatChainSummary({ second, stalled, verify, drill }: ChainResults): string {
   const { head, historyFiles } = second.data as { head: { number: number }; historyFiles: number };
   const restored =
     drill === undefined ? 'not restored, because there is no geth' : 'restored into geth: the same state';
   return `blocks 0 to ${head.number} in ${historyFiles} files, a stopped validator found (exit ${stalled.exit}), ${verify.code}, ${restored}`;
 }
 
-function membersText({ members: { verified, away } }: ChainShown): string {
+function formatMembersSummary({ members: { verified, away } }: ChainResults): string {
   const proven = Object.entries(verified).map(([member, { code }]) => `${member} ${code}`);
   return `one was unavailable (exit ${away.exit}) and caught up, one joined late; verified by each: ${proven.join(', ')}`;
 }
 
-const restoreText = ({ offsets: { lost, restored, reached } }: RestoreShown): string =>
+const formatRestoreSummary = ({ offsets: { lost, restored, reached } }: RestoreResults): string =>
   `tables dropped at offset ${lost}; the node was restored to ${restored}, as in the set, and has reached ${reached}`;
 
-const count = (violations: readonly string[]): string => `${formatCount(violations.length, 'violation')}, exit 1`;
+const formatViolationCount = (violations: readonly string[]): string =>
+  `${formatCount(violations.length, 'violation')}, exit 1`;

@@ -2,24 +2,24 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { runApply } from '../commands/restore/apply.ts';
 import { runRestorePlan } from '../commands/restore/plan.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
-import { goesOnText, noRestoreText, stoppedText } from './render.ts';
-import type { RestoreShown, Show } from './results.ts';
-import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from './world.ts';
+import { formatNodeDamaged, formatNodeRestarted, formatRestoreSkipped } from './render.ts';
+import type { RestoreResults, RunStep } from './results.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 
 /** The node counts as working again once it has processed this many updates after the restore. */
 const ENOUGH_UPDATES = 20n;
 
 /** The node loses tables, is restored from the newest set, and works again. Undefined, with a note, without PostgreSQL. */
-export async function showRestore({ cli, network }: DemoWorld, show: Show): Promise<RestoreShown | undefined> {
+export async function showRestore({ cli, network }: DemoSetup, show: RunStep): Promise<RestoreResults | undefined> {
   const { engine } = network;
   if (engine.kind === 'pglite') {
-    for (const line of noRestoreText()) cli.note(line);
+    for (const line of formatRestoreSkipped()) cli.note(line);
     return undefined;
   }
   await network.halt();
   const lost = network.load.ledgerEnd;
-  const damage = await loseTables(engine);
-  for (const line of stoppedText(damage)) cli.note(line);
+  const damage = await dropParticipantTables(engine);
+  for (const line of formatNodeDamaged(damage)) cli.note(line);
   const file = `${DEMO_FOLDER}/restore.json`;
   const { identity } = DEMO_FILES;
   const plan = await show('restore plan: what is restored, what is lost, and the steps', 0, () =>
@@ -32,12 +32,12 @@ export async function showRestore({ cli, network }: DemoWorld, show: Show): Prom
   const restored = network.load.ledgerEnd;
   await network.load.waitForOffset(restored + ENOUGH_UPDATES);
   const offsets = { lost, restored, reached: network.load.ingested };
-  for (const line of goesOnText(offsets)) cli.note(line);
+  for (const line of formatNodeRestarted(offsets)) cli.note(line);
   return { plan, apply, damage, offsets };
 }
 
 /** Drops the participant's tables. Resolves to the error that the node's next query gets. */
-async function loseTables({ databases, disconnect }: PostgresEngine): Promise<string> {
+async function dropParticipantTables({ databases, disconnect }: PostgresEngine): Promise<string> {
   await databases.participant.exec(`DROP SCHEMA ${PARTICIPANT_DATABASE} CASCADE`);
   const answer = await databases.participant
     .query('SELECT ledger_end FROM lapi_parameters')

@@ -3,7 +3,7 @@ import type { SetReport } from '../../vault/verify/verify.ts';
 import type { CommandResult } from '../command.ts';
 
 /** Shows the output of a command. Throws if its exit code is not the expected one. */
-export type Show = (title: string, exit: number, command: () => Promise<CommandResult>) => Promise<CommandResult>;
+export type RunStep = (title: string, exit: number, command: () => Promise<CommandResult>) => Promise<CommandResult>;
 
 /** The damage to a vault, and the findings of `verify`. */
 export interface Damage {
@@ -12,7 +12,7 @@ export interface Damage {
 }
 
 /** The results of the members' parts. */
-export interface MembersShown {
+export interface MemberResults {
   readonly away: CommandResult;
   readonly whole: CommandResult;
   /** By member. */
@@ -20,17 +20,17 @@ export interface MembersShown {
 }
 
 /** The results of the chain's parts. */
-export interface ChainShown {
+export interface ChainResults {
   readonly first: CommandResult;
   readonly stalled: CommandResult;
   readonly second: CommandResult;
-  readonly members: MembersShown;
+  readonly members: MemberResults;
   readonly verify: CommandResult;
   /** Undefined without geth. */
   readonly drill: CommandResult | undefined;
 }
 
-export interface RestoreShown {
+export interface RestoreResults {
   readonly plan: CommandResult;
   readonly apply: CommandResult;
   /** The error of the node's own query after the damage. */
@@ -40,21 +40,21 @@ export interface RestoreShown {
 }
 
 /** The results of all parts, and the time. */
-export interface Shown {
+export interface DemoResults {
   readonly backup: CommandResult;
   readonly verify: CommandResult;
   readonly flipped: Damage;
   readonly reversed: Damage;
   readonly drill: CommandResult;
   /** Undefined without nodes for a chain. */
-  readonly chain: ChainShown | undefined;
+  readonly chain: ChainResults | undefined;
   /** Undefined with PGlite. */
-  readonly restore: RestoreShown | undefined;
+  readonly restore: RestoreResults | undefined;
   readonly milliseconds: number;
 }
 
 /** The violations that `verify` has found. */
-export function violationsOf({ data }: Damage['found']): string[] {
+export function listViolations({ data }: Damage['found']): string[] {
   const { sets, findings } = data as { sets: readonly SetReport[]; findings: readonly Finding[] };
   const all = [...findings, ...sets.flatMap((set) => set.findings)];
   return all.filter(({ level }) => level === 'violation').map(({ text }) => text);

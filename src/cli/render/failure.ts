@@ -1,4 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts'; import { toErrorCode } from '../../features/shared/error-code.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { toErrorCode } from '../../features/shared/error-code.ts';
 import { Interrupted } from '../../features/shared/interrupted.ts';
 
 /** An error for a person: its message, causes and remedy. */

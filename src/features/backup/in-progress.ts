@@ -3,10 +3,10 @@ import { type Execution, type Executions, isExecution } from '../../core/executi
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getRunPrefix } from '../../vault/layout.ts';
-import type { Standing } from './standing.ts';
+import type { NodeBackupStatus } from './node-status.ts';
 
 /** The current step of a node's run. */
-export interface InProgress {
+export interface RunProgress {
   /** The slot of the run. */
   readonly run: string;
   readonly since: string;
@@ -14,7 +14,11 @@ export interface InProgress {
 }
 
 /** Running executions, with node and slot from their input. */
-export type Live = readonly { readonly execution: Execution; readonly node: string; readonly slot: string }[];
+export type RunningExecutions = readonly {
+  readonly execution: Execution;
+  readonly node: string;
+  readonly slot: string;
+}[];
 
 /** Limits the requests to AWS: each running execution needs one. */
 const MAX_EXECUTIONS = 100;
@@ -22,10 +26,10 @@ const MAX_EXECUTIONS = 100;
 /** The error name of an execution that was stopped from outside. */
 export const EXECUTION_GONE = 'ExecutionGone';
 
-export const liveExecutions = async (all: readonly Executions[]): Promise<Live> =>
+export const listRunningExecutions = async (all: readonly Executions[]): Promise<RunningExecutions> =>
   (await Promise.all(all.map(describeRunningExecutions))).flat();
 
-async function describeRunningExecutions(executions: Executions): Promise<Live> {
+async function describeRunningExecutions(executions: Executions): Promise<RunningExecutions> {
   const live: { execution: Execution; node: string; slot: string }[] = [];
   for (const id of (await executions.listRunning()).slice(0, MAX_EXECUTIONS)) {
     const execution = await executions.describe(id);
@@ -40,7 +44,11 @@ async function describeRunningExecutions(executions: Executions): Promise<Live> 
  * Marks a run as failed if its execution was stopped from outside, which leaves its lease valid. Queries each execution
  * that is not in `live`, because that list may miss one that has just started.
  */
-export async function withoutGone(status: Standing, live: Live, executions: Executions): Promise<Standing> {
+export async function markStoppedRunsFailed(
+  status: NodeBackupStatus,
+  live: RunningExecutions,
+  executions: Executions,
+): Promise<NodeBackupStatus> {
   const ended = new Set<string>();
   for (const { holder } of status.running) {
     if (!isExecution(holder) || live.some(({ execution: { id } }) => id === holder)) continue;
@@ -58,12 +66,12 @@ export async function withoutGone(status: Standing, live: Live, executions: Exec
  * Reads the step of a node's current run: from Step Functions if it has one, otherwise from the newest valid lease and
  * its receipts. Undefined if nothing is running.
  */
-export async function inProgressOf(
+export async function readRunProgress(
   vault: Vault,
-  { node, running }: Standing,
-  live: Live,
+  { node, running }: NodeBackupStatus,
+  live: RunningExecutions,
   executions: Executions | undefined,
-): Promise<InProgress | undefined> {
+): Promise<RunProgress | undefined> {
   const current = live.find((each) => each.node === node);
   if (current !== undefined && executions !== undefined) {
     const [newest] = await executions.listEnteredStates(current.execution.id, 0, 1);
@@ -79,7 +87,7 @@ export async function inProgressOf(
 }
 
 /** The current step from the receipts: each capture writes one at its start and one at its end. */
-async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lease): Promise<Omit<InProgress, 'run'>> {
+async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lease): Promise<Omit<RunProgress, 'run'>> {
   const started = new Map<string, Date>();
   const ended = new Set<string>();
   for await (const { key, modifiedAt } of vault.list(`${getRunPrefix(node, slot, fence)}receipts/`)) {
@@ -98,7 +106,10 @@ async function readStepFromReceipts(vault: Vault, { node, slot, fence, at }: Lea
  * Runs a query whose failure is not fatal. After a `LedgerholdError`, `answer` is the fallback, and `unasked` is the
  * error's message.
  */
-export async function askedOr<T>(query: () => Promise<T>, fallback: T): Promise<{ answer: T; unasked?: string }> {
+export async function queryWithFallback<T>(
+  query: () => Promise<T>,
+  fallback: T,
+): Promise<{ answer: T; unasked?: string }> {
   try {
     return { answer: await query() };
   } catch (error) {

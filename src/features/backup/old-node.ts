@@ -13,7 +13,7 @@ interface OldNodeWarning {
  * the replaced node, which must not run any more. Undefined if the addresses match, or if the keys were restored into a
  * folder, from which a node can start at any address.
  */
-export async function oldNodeDoubt(vault: Vault, node: SetNode): Promise<OldNodeWarning | undefined> {
+export async function findOldNodeWarning(vault: Vault, node: SetNode): Promise<OldNodeWarning | undefined> {
   const addresses = listFetchedComponents(node).map(({ source }) => source.at);
   const takeover = addresses.length === 0 ? undefined : await readNewestTakeover(vault, node.name);
   if (takeover === undefined || !/^https?:/.test(takeover.to) || addresses.includes(takeover.to)) return undefined;

@@ -9,17 +9,17 @@ import { type PostgresSource, parseConnection } from '../../io/postgres/connecti
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
+import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { findRdsDatabase } from '../shared/rds-database.ts';
-import type { LocalCapture, Watch } from './capture/captures.ts';
+import type { CaptureControl, LocalCapture } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
-import { whileHalted } from './capture/halts.ts';
-import { positionsOf } from './capture/positions.ts';
+import { withServiceStopped } from './capture/halts.ts';
+import { createPositionReader } from './capture/positions.ts';
 import { captureQuiesced, type QuietDatabase, type QuietMoment } from './capture/quiesce.ts';
-import { haltPorts, WRITERS } from './halts.ts';
-import { databaseVolumes } from './own-snapshots.ts';
-import { type SnapshotSource, snapshotSources } from './snapshot-sources.ts';
-import { snapshotVolumes } from './volumes/take.ts';
+import { createHaltPorts, WRITERS } from './halted-nodes.ts';
+import { listRdsSources, type SnapshotSource } from './snapshot-sources.ts';
+import { snapshotVolumes } from './volumes/snapshots.ts';
 
 /** Snapshots by component: of RDS servers, and of the volumes that the config names. */
 interface ServerSnapshots {
@@ -28,7 +28,7 @@ interface ServerSnapshots {
 }
 
 /** Stops the node's writers, and resolves to the state of all its databases at that moment. */
-export type Quiesce = (order: CaptureOrder, watch: Watch) => Promise<QuietMoment<ServerSnapshots>>;
+export type Quiesce = (order: CaptureOrder, control: CaptureControl) => Promise<QuietMoment<ServerSnapshots>>;
 
 /** The pause between polls of RDS. Each poll costs a call for each instance and some queries to each database. */
 const POLL_MS = 5_000;
@@ -46,10 +46,10 @@ export function createQuiesce(
   const { env, clock, vault, onBegun } = ports;
   const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
-  const sources = plan.waves.flat().flatMap((name) => snapshotSources(node).filter((each) => each.component === name));
+  const sources = plan.waves.flat().flatMap((name) => listRdsSources(node).filter((each) => each.component === name));
   const captureRds = async (
     order: CaptureOrder,
-    { signal, progress }: Watch,
+    { signal, progress }: CaptureControl,
     assertStillQuiet: () => Promise<void>,
   ) => {
     if (sources.length === 0) return new Map<string, Captured>();
@@ -69,23 +69,24 @@ export function createQuiesce(
     );
   };
   let quiet: ReturnType<Quiesce> | undefined;
-  const begin = async (order: CaptureOrder, watch: Watch) => {
+  const begin = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await listDatabasesInOrder(loaded, prepared);
     const target = { node: order.node, component: WRITERS };
-    const snapshotContext = { attempt: order, environment: env, signal: watch.signal, onBegun };
+    const snapshotContext = { attempt: order, environment: env, signal: control.signal, onBegun };
     return captureQuiesced(databases, {
       options: { environment: env },
       clock,
-      signal: watch.signal,
-      withWritersStopped: (work) => whileHalted(target, writers, haltPorts(loaded, clock), watch.signal, work),
+      signal: control.signal,
+      withWritersStopped: (work) =>
+        withServiceStopped(target, writers, createHaltPorts(loaded, clock), control.signal, work),
       captureServers: async (assertStillQuiet) => {
-        const volumes = await snapshotVolumes(databaseVolumes(node), snapshotContext);
-        return { volumes, rds: await captureRds(order, watch, assertStillQuiet) };
+        const volumes = await snapshotVolumes(getDatabaseVolumes(node), snapshotContext);
+        return { volumes, rds: await captureRds(order, control, assertStillQuiet) };
       },
     });
   };
-  return (order, watch) => {
-    quiet ??= begin(order, watch);
+  return (order, control) => {
+    quiet ??= begin(order, control);
     return quiet;
   };
 }
@@ -109,12 +110,12 @@ function buildServerOrder(
 /** Lists the node's databases in capture order. Calls RDS once for each database that is there. */
 async function listDatabasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
-  const volumes = databaseVolumes(node);
+  const volumes = getDatabaseVolumes(node);
   const found: QuietDatabase[] = [];
   for (const component of plan.waves.flat()) {
     const part = components.find((each) => each.component === component);
     if (part?.source?.kind !== 'database' && part?.source?.kind !== 'instance') continue;
-    const readPositions = positionsOf(protocol, part, getSetLedger(node.protocol).getIdentity?.(node));
+    const readPositions = createPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node));
     const source = databases.get(component);
     // A snapshot of a volume may take hours: no transaction may wait for it.
     const withServer = source === undefined || volumes.has(component);
@@ -152,8 +153,8 @@ export function createServerCapture(
       const source = await resolveRdsSource(loaded, prepared, component);
       await (await openSession(parseConnection(source), { environment: env })).close();
     },
-    take: async (order, watch) => {
-      const { read, servers } = await quiesce(order, watch);
+    take: async (order, control) => {
+      const { read, servers } = await quiesce(order, control);
       const position = read.get(component);
       const server = servers.rds.get(component);
       if (position === undefined || server === undefined)

@@ -18,15 +18,15 @@ import { buildRun, type PreparedNode } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openWritableVault } from '../shared/vaults.ts';
-import { type CaptureEvent, localCaptures } from './capture/captures.ts';
+import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
 import type { Dumper } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
-import { capturesOf } from './captures.ts';
-import { haltOf, startStoppedFirst } from './halts.ts';
-import { oldNodeDoubt } from './old-node.ts';
+import { findHaltError, restartStoppedNodesOrWarn } from './halted-nodes.ts';
+import { createNodeCaptures } from './node-captures.ts';
+import { findOldNodeWarning } from './old-node.ts';
 import { createBackupRuntime } from './runtime/backup.ts';
-import { refuseTwin } from './slot-twins.ts';
-import { removeFailedRunSnapshots } from './volumes/take.ts';
+import { assertNoSlotCaseConflict } from './slot-case.ts';
+import { removeFailedRunSnapshots } from './volumes/snapshots.ts';
 
 export interface BackupRequest {
   readonly slot: Slot;
@@ -68,31 +68,31 @@ export async function runBackup(
   request: BackupRequest,
   { clock, env, signal, onCapture, dumper, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
-  await startStoppedFirst(loaded, clock, warn);
+  await restartStoppedNodesOrWarn(loaded, clock, warn);
   const run = buildRun(loaded, prepared, request.slot, request.reason);
   const { folder: vaultFolder } = loaded.config.vault;
   const vault = await openWritableVault(loaded.config.vault, loaded.path);
-  await refuseTwin(vault, run.node, request.slot);
-  const oldNode = await oldNodeDoubt(vault, prepared.node);
+  await assertNoSlotCaseConflict(vault, run.node, request.slot);
+  const oldNode = await findOldNodeWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
   const signer = await openVaultSigner(loaded, vault);
   const encryption = await openEncryption(loaded);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
-  const captures = capturesOf(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
-  const workflow = createBackupRuntime(await workflowDefinition('backup'), {
+  const captures = createNodeCaptures(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
+  const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {
     vault,
     clock,
     signer,
     holderGone: isHolderDead,
     protocolNamed: getProtocol,
     ...overrides,
-    captures: localCaptures(captures, onCapture),
+    captures: createLocalCaptures(captures, onCapture),
   });
   const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {
     const { reason } = signal;
-    const halt = reason instanceof Interrupted ? await haltOf(loaded, run.node) : undefined;
+    const halt = reason instanceof Interrupted ? await findHaltError(loaded, run.node) : undefined;
     if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
     for (const line of await removeFailedRunSnapshots(taken, { vault, node: run.node, since })) warn(line);
     throw error;
@@ -115,7 +115,7 @@ export async function readBackupResult(
   slot: Slot,
   { claimSlot, sealManifest }: z.infer<typeof BackupWorkflowOutput>,
 ): Promise<BackupResult> {
-  if (claimSlot.outcome === 'running') throw slotRunning(slot, claimSlot.fence);
+  if (claimSlot.outcome === 'running') throw createSlotRunningError(slot, claimSlot.fence);
   const set = sealManifest?.set ?? claimSlot.set;
   const manifest = await readManifest(vault, node, Number(set.split('/')[1]));
   if (manifest === undefined) throw new Error(`the set ${set} was sealed, but its manifest is missing`);
@@ -123,7 +123,7 @@ export async function readBackupResult(
 }
 
 /** Reads a workflow's definition, which the build writes. Rejects with `NotBuilt`. */
-export async function workflowDefinition(name: 'backup' | 'chain'): Promise<unknown> {
+export async function readWorkflowDefinition(name: 'backup' | 'chain'): Promise<unknown> {
   const file = join(PACKAGE_ROOT, 'dist', 'workflows', `${name}.asl.json`);
   const text = await readFile(file, 'utf8').catch((cause: unknown) => {
     const remedy = 'Run `npm run build`; in an installed package, install it again.';
@@ -132,7 +132,7 @@ export async function workflowDefinition(name: 'backup' | 'chain'): Promise<unkn
   return JSON.parse(text);
 }
 
-export const slotRunning = (slot: Slot, fence: number): SlotRunning =>
+export const createSlotRunningError = (slot: Slot, fence: number): SlotRunning =>
   new SlotRunning(
     `another run is at slot ${slot} (attempt ${fence})`,
     'Wait for it: `ledgerhold status` shows it. If its process is gone, its lease ends within 15 minutes.',

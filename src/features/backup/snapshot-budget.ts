@@ -12,10 +12,10 @@ import {
   type SnapshotBudget,
   type SnapshotLimits,
 } from '../../core/snapshots/budget.ts';
-import { snapshotSources } from './snapshot-sources.ts';
+import { listRdsSources } from './snapshot-sources.ts';
 
 /** A snapshot budget, with the problem and remedy if it will be exceeded. */
-export interface ToldBudget extends SnapshotBudget {
+export interface CheckedBudget extends SnapshotBudget {
   readonly overrun?: { readonly text: string; readonly remedy: string };
 }
 
@@ -25,16 +25,16 @@ const listRdsNodes = (config: Config) => listSnapshotNodes(getBackupNodes(config
  * Returns the retention of a node's sets. If the config has none, only nodes with RDS snapshots get a default, because
  * AWS limits the number of snapshots.
  */
-export function keepOf(config: Config, node: SetNode): Keep {
+export function getNodeRetention(config: Config, node: SetNode): Keep {
   return (
     config.retention ??
-    (snapshotSources(node).length > 0 ? chooseDefaultRetention(listRdsNodes(config)) : undefined) ??
+    (listRdsSources(node).length > 0 ? chooseDefaultRetention(listRdsNodes(config)) : undefined) ??
     {}
   );
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */
-export function snapshotBudgetsOf(config: Config, limits: SnapshotLimits = LIMITS): ToldBudget[] {
+export function checkSnapshotBudgets(config: Config, limits: SnapshotLimits = LIMITS): CheckedBudget[] {
   const nodes = listRdsNodes(config);
   return computeSnapshotBudgets(nodes, config.retention ?? chooseDefaultRetention(nodes), limits).map((budget) =>
     budget.failsOnDay === undefined ? budget : { ...budget, overrun: describeBudgetOverrun(budget, nodes) },

@@ -10,22 +10,22 @@ export interface SnapshotSource {
   readonly id: string;
 }
 
-export const snapshotSources = ({ components }: SetNode): SnapshotSource[] =>
+export const listRdsSources = ({ components }: SetNode): SnapshotSource[] =>
   Object.entries(components).flatMap(([component, { rds, rdsCluster }]): SnapshotSource[] => {
     if (rds !== undefined) return [{ component, kind: 'instance', id: rds }];
     return rdsCluster === undefined ? [] : [{ component, kind: 'cluster', id: rdsCluster }];
   });
 
 /** Describes, for display, the AWS call that takes the snapshot. */
-export const snapshotCall = ({ kind, id }: SnapshotSource): string =>
+export const describeRdsSnapshotCall = ({ kind, id }: SnapshotSource): string =>
   kind === 'instance' ? `rds:CreateDBSnapshot of ${id}` : `rds:CreateDBClusterSnapshot of ${id}`;
 
 /**
  * Throws `NotSupportedYet` if this machine cannot capture a node that has databases in RDS. It takes snapshots only if
  * it can stop the writers, and never during an import.
  */
-export function refuseSnapshots({ node }: PreparedNode, isImport = false): void {
-  const [first] = snapshotSources(node);
+export function assertLocalCaptureSupported({ node }: PreparedNode, isImport = false): void {
+  const [first] = listRdsSources(node);
   const quiesceSupport = getQuiesceSupport(node);
   if (first === undefined || (quiesceSupport === 'yes' && !isImport)) return;
   throw new NotSupportedYet(

@@ -10,30 +10,34 @@ import { parseConnection } from '../../io/postgres/connection.ts';
 import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import type { LoadedConfig } from '../shared/config.ts';
+import { getDatabaseVolumes, listNodeVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { listKeyWarnings } from '../shared/signing-keys.ts';
-import { databaseVolumes, volumesOf } from './own-snapshots.ts';
 
 /** Lists the risks of backing up a node with this config. `plan` and `backup` always show them. */
-export async function warningsOf(loaded: LoadedConfig, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
+export async function listBackupWarnings(
+  loaded: LoadedConfig,
+  prepared: PreparedNode,
+  vault?: Vault,
+): Promise<string[]> {
   const unencrypted =
     'encryption: none: every reader of the vault can read the node’s private keys. Give encryption.recipients.';
   return [
     ...(writesUnencrypted(loaded.config, prepared.node) ? [unencrypted] : []),
-    ...(await nodeWarnings(loaded, prepared)),
+    ...(await listNodeWarnings(loaded, prepared)),
     ...(await listKeyWarnings(loaded, vault)),
   ];
 }
 
 /** Lists the risks that are specific to one node. `addresses` are this machine's IP addresses. */
-export async function nodeWarnings(
+export async function listNodeWarnings(
   loaded: LoadedConfig,
   prepared: PreparedNode,
   addresses: readonly string[] = listLocalAddresses(),
 ): Promise<string[]> {
   const { vault } = loaded.config;
   const { node } = prepared;
-  const volumes = [...databaseVolumes(node).keys()];
+  const volumes = [...getDatabaseVolumes(node).keys()];
   const isLocalHost = (host: string) => LOOPBACK.test(host) || addresses.includes(host);
   const isLocal = (location: VaultLocation) => isLocalVault(location, loaded, isLocalHost);
   const { secondVault } = loaded.config;
@@ -54,12 +58,12 @@ const describeSnapshotOnly = (components: readonly string[]): string =>
 
 /** Warns about volumes that the node shares, because restoring a volume also rolls back the other nodes on it. */
 function listSharedVolumeWarnings({ nodes }: Config, node: SetNode): string[] {
-  const volumes = new Set(volumesOf(node).map(formatVolumeLocation));
+  const volumes = new Set(listNodeVolumes(node).map(formatVolumeLocation));
   return nodes.filter(isSetNode).flatMap((other) => {
     const shared =
       other.name === node.name
         ? undefined
-        : volumesOf(other)
+        : listNodeVolumes(other)
             .map(formatVolumeLocation)
             .find((at) => volumes.has(at));
     if (shared === undefined) return [];

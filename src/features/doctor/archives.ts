@@ -6,7 +6,12 @@ import type { Archive } from '../../io/postgres/wal/archive.ts';
 import { type Archiver, readArchiver } from '../../io/postgres/wal/archiver.ts';
 import { openBackrest } from '../../io/postgres/wal/backrest.ts';
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
-import { type ArchivedServer, archivedServer, archiveOf, serverKey } from '../restore/plan/wal/servers.ts';
+import {
+  type ArchivedServer,
+  findArchivedServer,
+  getServerKey,
+  readServerArchive,
+} from '../restore/plan/wal/servers.ts';
 import { formatSeconds } from '../shared/format.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
 
@@ -19,9 +24,9 @@ export const archivesCheck: Check = {
     const seen = new Set<string>();
     for (const { node, databases } of ctx.nodes) {
       for (const [component, source] of databases) {
-        const server = archivedServer(node.components, component);
-        if (server === undefined || seen.has(serverKey(server))) continue;
-        seen.add(serverKey(server));
+        const server = findArchivedServer(node.components, component);
+        if (server === undefined || seen.has(getServerKey(server))) continue;
+        seen.add(getServerKey(server));
         const id = `${node.name}/${component}`;
         findings.push(...(await collectFindings(() => checkArchive(ctx, id, server, source))));
       }
@@ -44,7 +49,7 @@ async function checkArchive(
       fail(`${id}: ${versionProblem}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.'),
     ];
   const archiveProblems = await collectFindings(async () => {
-    const archive = await archiveOf(ctx, server);
+    const archive = await readServerArchive(ctx, server);
     return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
   });
   return [...archiveProblems, ...checkRecoveryTarget(id, archiver)];

@@ -6,7 +6,7 @@ import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
 import { type FoundEnd, findEnd, RECONNECT } from '../../vault/chain/find-end.ts';
 import { describeOutvoted } from '../backup/chain/run-warnings.ts';
-import { chainNodesOf, chainSourceOf } from '../backup/chain/source.ts';
+import { openConfiguredChain, openConfiguredChainNodes } from '../backup/chain/source.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
 import { checkGenesis } from './genesis.ts';
 
@@ -28,7 +28,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Findin
   const { vault, signal } = ctx;
   const { name } = node;
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
-  const { monitor, validators } = await chainNodesOf(ctx, node, onWarning);
+  const { monitor, validators } = await openConfiguredChainNodes(ctx, node, onWarning);
   const findings: Finding[] = [];
   const add = async (find: () => Promise<readonly Finding[]>) => {
     for (const finding of await collectFindings(find)) {
@@ -50,7 +50,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Findin
   const height = head;
   let found: FoundEnd | undefined;
   await add(async () => {
-    const source = await chainSourceOf(ctx, node, { ...ctx, warn: () => {} });
+    const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
     found = await findEnd(vault, name, source, signal);
     return evaluateAgreedEnd(name, found, height);
   });

@@ -15,12 +15,12 @@ import type { ToolOptions } from '../../io/postgres/tools.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/volumes.ts';
-import { positionsOf } from '../backup/capture/positions.ts';
-import { databaseVolumes } from '../backup/own-snapshots.ts';
-import { checkVolume } from '../backup/volumes/take.ts';
+import { createPositionReader } from '../backup/capture/positions.ts';
+import { checkVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
-import { restoreSources } from '../restore/plan/sources.ts';
+import { resolveRestoreSources } from '../restore/plan/sources.ts';
 import { formatBytes } from '../shared/format.ts';
+import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
 
@@ -88,12 +88,12 @@ async function checkDatabase(
   const snapshot = await openSnapshot(connection, { environment });
   try {
     const registered = getSetLedger(node.protocol).getIdentity?.(node);
-    const reading = await positionsOf(protocol, part, registered)(snapshot.queryFacts);
+    const reading = await createPositionReader(protocol, part, registered)(snapshot.queryFacts);
     readings.push({ ...part, reading });
-    const restoring = (await restoreSources(ctx, prepared)).get(part.component) ?? source;
+    const restoring = (await resolveRestoreSources(ctx, prepared)).get(part.component) ?? source;
     const server = `${part.component}: ${describeSource(source)}, PostgreSQL ${snapshot.serverVersion}`;
     const about = `${server}, ${formatBytes(snapshot.bytes)}`;
-    const volume = databaseVolumes(node).get(part.component);
+    const volume = getDatabaseVolumes(node).get(part.component);
     if (volume !== undefined) {
       await checkVolume(part.component, source, volume, { environment, signal: ctx.signal });
       return [

@@ -5,7 +5,7 @@ import { classifySetAge, getAgeWarning } from '../../core/restore/set-age.ts';
 import { getManifestKey } from '../../vault/layout.ts';
 import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { findNewestSetSeq } from '../../vault/manifests.ts';
-import { standingOf } from '../backup/standing.ts';
+import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
 
 /** Checks that the newest documents of every node can be read, and that the next set can follow them. */
@@ -36,7 +36,7 @@ async function checkHead({ vault, clock }: CheckContext, node: SetNode): Promise
 
 async function checkDamagedDocuments({ vault, clock }: CheckContext, node: string): Promise<Finding[]> {
   const head = getManifestKey(node, await findNewestSetSeq(vault, node));
-  const { damaged } = await standingOf(vault, node, clock.now());
+  const { damaged } = await readNodeBackupStatus(vault, node, clock.now());
   const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
   // Damage to the newest manifest has a finding already.
   return damaged

@@ -4,7 +4,7 @@ import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { findEngineProblem, findGenesisDifferences } from '../../protocols/ethereum/restore/genesis-check.ts';
-import { compareRules, listConfiguredNodes, USE_CURRENT_GENESIS } from '../restore/survey.ts';
+import { compareRules, listConfiguredNodes, USE_CURRENT_GENESIS } from '../restore/chain-survey.ts';
 import { type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
 
 const KEEP_GENESIS_REMEDY =

@@ -3,7 +3,7 @@ import type { Vault } from '../../core/vault.ts';
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { haltOf } from '../backup/halts.ts';
+import { findHaltError } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type Check, collectFindings, type Finding } from './check.ts';
 
@@ -18,7 +18,7 @@ function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check
     const findings: Finding[] = [];
     for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
       // `haltedCheck` reports nodes that a backup has stopped.
-      if ((await haltOf(ctx, node.name)) !== undefined) continue;
+      if ((await findHaltError(ctx, node.name)) !== undefined) continue;
       const ports = createNodePorts(ctx, () => clock.now(), signal);
       const newestSet = () => newestReadable(vault, node.name);
       findings.push(...(await collectFindings(() => run(node, { ...ports, newestSet }))));

@@ -1,4 +1,4 @@
-import { nodeWarnings } from '../backup/warnings.ts';
+import { listNodeWarnings } from '../backup/warnings.ts';
 import { type Check, type CheckContext, type Finding, ok, warn } from './check.ts';
 
 /** Reports the risks of the config, and checks this machine's clock. */
@@ -22,7 +22,7 @@ async function collectConfigRisks(ctx: CheckContext): Promise<Finding[]> {
   const nodesByRisk = new Map<string, string[]>();
   for (const prepared of ctx.nodes) {
     const { name } = prepared.node;
-    for (const warning of await nodeWarnings(ctx, prepared)) {
+    for (const warning of await listNodeWarnings(ctx, prepared)) {
       // Some ledgers name the node themselves.
       const risk = warning.replace(`${name}: `, '');
       nodesByRisk.set(risk, [...(nodesByRisk.get(risk) ?? []), name]);

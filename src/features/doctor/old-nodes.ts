@@ -1,6 +1,6 @@
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import { oldNodeDoubt } from '../backup/old-node.ts';
+import { findOldNodeWarning } from '../backup/old-node.ts';
 import { findOutdatedDeployment, listAddresses } from '../backup/source-addresses.ts';
 import { type Check, collectFindings, type Finding, warn } from './check.ts';
 
@@ -15,7 +15,7 @@ export const oldNodesCheck: Check = {
         const addresses = listAddresses(config, prepared);
         const guard = await readBackupGuard(vault, node.name);
         assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
-        const warning = await oldNodeDoubt(vault, node);
+        const warning = await findOldNodeWarning(vault, node);
         // Only a warning: the new config may already be deployed without having produced a set yet.
         const outdated = await findOutdatedDeployment(vault, config, node);
         return [

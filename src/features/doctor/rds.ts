@@ -1,4 +1,4 @@
-import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
+import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import { collectFindings, type Finding, ok, warn } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
@@ -18,7 +18,7 @@ export const createRdsCheck = (open: (region?: string) => Promise<SourceInspecto
   id: 'rds',
   title: 'databases in RDS',
   run: async ({ config, nodes }) => {
-    const sources = nodes.flatMap(({ node }) => snapshotSources(node));
+    const sources = nodes.flatMap(({ node }) => listRdsSources(node));
     if (sources.length === 0) return [];
     const copied = config.secondVault !== undefined;
     const inspect = await open(config.aws?.region);

@@ -1,5 +1,5 @@
 import { getSetLedger } from '../../protocols/registry.ts';
-import { replicaFault } from '../lightning/commands/faults.ts';
+import { findReplicaFault } from '../lightning/use-cases/faults.ts';
 import { type Check, type Finding, fail } from './check.ts';
 
 /** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
@@ -10,7 +10,7 @@ export const replicasCheck: Check = {
     const findings: Finding[] = [];
     for (const { node } of nodes) {
       const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
-      const fault = folder === undefined ? undefined : await replicaFault(folder);
+      const fault = folder === undefined ? undefined : await findReplicaFault(folder);
       if (fault !== undefined) findings.push(fail(`${node.name}: ${fault.what}`, fault.remedy));
     }
     return findings;

@@ -12,7 +12,7 @@ import { type PostgresSource, parseConnection } from '../../io/postgres/connecti
 import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { type Session } from '../../io/postgres/sessions/session-port.ts';
-import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
+import { listRdsSources, type SnapshotSource } from '../backup/snapshot-sources.ts';
 import type { Context, Environment } from '../shared/context.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, unknown, warn } from './check.ts';
@@ -102,7 +102,7 @@ async function surveyPostgres(
 }
 
 async function surveyRds(prepared: PreparedNode, open: () => Promise<RdsTopologyReader>): Promise<ReplicationSurvey> {
-  const sources = snapshotSources(prepared.node);
+  const sources = listRdsSources(prepared.node);
   const parts: Replicated[] = [];
   const findings: Finding[] = [];
   const readTopology = sources.length === 0 ? undefined : await open();

@@ -1,6 +1,6 @@
 import { describeSnapshotBudget } from '../../core/snapshots/budget.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { snapshotBudgetsOf } from '../backup/snapshot-budget.ts';
+import { checkSnapshotBudgets } from '../backup/snapshot-budget.ts';
 import { fail, ok, warn } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
 
@@ -9,9 +9,9 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
   id: 'snapshot-quota',
   title: 'quota of snapshots',
   run: async ({ config }) => {
-    if (snapshotBudgetsOf(config).length === 0) return [];
+    if (checkSnapshotBudgets(config).length === 0) return [];
     const { instance, cluster } = await fetchQuotas(config.aws?.region);
-    const budgets = snapshotBudgetsOf(config, { instance: instance.max, cluster: cluster.max });
+    const budgets = checkSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
     return budgets.map((budget) => {
       if (budget.overrun === undefined) return ok(describeSnapshotBudget(budget));
       const { text, remedy } = budget.overrun;

@@ -7,9 +7,9 @@ import type { Vault } from '../../core/vault.ts';
 import { findSet, readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
 import { loadTrustedKeys } from '../../vault/trust.ts';
-import { slotRunning } from '../backup/run-backup.ts';
+import { readNodeBackupStatus } from '../backup/node-status.ts';
+import { createSlotRunningError } from '../backup/run-backup.ts';
 import { DeploymentOutdated } from '../backup/source-addresses.ts';
-import { standingOf } from '../backup/standing.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -38,8 +38,8 @@ export async function beginRotation(ctx: Context, request: BeginRotationRequest)
   const { node, key, current } = await findKey(ctx, request.key, request.node);
   const vault = await ctx.openVault();
   const now = ctx.clock.now();
-  const [running] = (await standingOf(vault, node.name, now)).running;
-  if (running !== undefined) throw slotRunning(running.slot, running.fence);
+  const [running] = (await readNodeBackupStatus(vault, node.name, now)).running;
+  if (running !== undefined) throw createSlotRunningError(running.slot, running.fence);
   const slot = toSlot(now);
   await recordRdsKeys(ctx, node, slot, current);
   await request.runBackup({ node: node.name, slot, reason: 'pre-revoke' }).catch((error: unknown) => {

@@ -4,8 +4,8 @@ import type { KeysByComponent } from '../../core/rotation/compare.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { KEY_QUERIES, readNodeKeys } from '../../protocols/canton/keys.ts';
-import { snapshotSources } from '../backup/snapshot-sources.ts';
-import { type ConfiguredPart, configuredParts, withSnapshot } from '../restore/plan/parts.ts';
+import { listRdsSources } from '../backup/snapshot-sources.ts';
+import { type ConfiguredPart, listConfiguredParts, withSnapshot } from '../restore/plan/parts.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
 import type { Context } from '../shared/context.ts';
 import { prepareNode } from '../shared/nodes.ts';
@@ -47,8 +47,8 @@ export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<Curr
 }
 
 function listRdsParts(ctx: Context, node: SetNode): ConfiguredPart[] {
-  const inRds = snapshotSources(node).map(({ component }) => component);
-  const parts = configuredParts(ctx).filter((part) => part.node === node.name && inRds.includes(part.component));
+  const inRds = listRdsSources(node).map(({ component }) => component);
+  const parts = listConfiguredParts(ctx).filter((part) => part.node === node.name && inRds.includes(part.component));
   return parts.filter(({ role }) => !KEYLESS_ROLES.includes(role));
 }
 

@@ -5,7 +5,7 @@ import type { Context } from '../shared/context.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
 import { assertSeparateFolder } from './folders.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
-import { openRegistry } from './members.ts';
+import { openRegistry } from './registry.ts';
 import { type DestinationOptions, resolveDestination } from './resolve-destination.ts';
 import { applyAction, enableDeliveries } from './update.ts';
 

@@ -5,7 +5,7 @@ import { readMembers, type UnreadableMember } from '../../vault/members/members.
 import type { Context } from '../shared/context.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
 import { hasPassedCheck } from './member-result.ts';
-import { type OpenRegistry, openRegistry, requireMember } from './members.ts';
+import { type OpenRegistry, openRegistry, requireMember } from './registry.ts';
 import { applyAction } from './update.ts';
 
 export interface CheckMembersRequest {

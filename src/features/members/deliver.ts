@@ -3,9 +3,9 @@ import type { Member } from '../../core/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { listKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { deliverNow, isOff, type LocalDelivery, recheckMissingDisks } from './deliver-now.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
-import { openRegistry, requireMember } from './members.ts';
+import { deliverLocally, isMemberDisabled, type LocalDelivery, recheckMissingDisks } from './local-delivery.ts';
+import { openRegistry, requireMember } from './registry.ts';
 import { applyAction } from './update.ts';
 
 export interface DeliverRequest {
@@ -33,7 +33,7 @@ export type DeliverResult = DeliveryStarted | DeliveryFinished;
 export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
   const registry = await openRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
-  if (only !== undefined && isOff(registry, only)) {
+  if (only !== undefined && isMemberDisabled(registry, only)) {
     const message = `${only.member} is disabled in the configuration (enabled: false)`;
     throw new UsageError(message, 'Remove that to deliver to it.');
   }
@@ -48,7 +48,7 @@ export async function deliverToMembers(ctx: Context, request: DeliverRequest): P
   for (const message of warnings) ctx.report({ type: 'warning', message });
   const isSelected = (member: Member) => only === undefined || member.member === only.member;
   await recheckMissingDisks(registry, isSelected);
-  const all = await deliverNow(ctx, registry, { takes: isSelected, now: only !== undefined });
+  const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;
   const isEmpty = local.ends.length + local.unreadable.length + local.damages.length === 0;

@@ -2,7 +2,7 @@ import { buildMemberExecutionName, getDeliveryMachineName } from '../../core/dep
 import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/executions.ts';
 import { isOnAws } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
-import type { OpenRegistry } from './members.ts';
+import type { OpenRegistry } from './registry.ts';
 
 /** The delivery workflow of a network deployed on AWS. Only it has the role that members' buckets allow. */
 export interface DeployedDelivery {

@@ -2,7 +2,7 @@ import { sep } from 'node:path';
 import { resolveRealPath } from '../../local/real-path.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import type { OpenRegistry } from './members.ts';
+import type { OpenRegistry } from './registry.ts';
 
 /** Rejects with `UsageError` if a member's folder contains, or is inside, a vault or another member's folder. */
 export async function assertSeparateFolder({ vault, loaded }: OpenRegistry, id: string, folder: string): Promise<void> {
@@ -11,7 +11,7 @@ export async function assertSeparateFolder({ vault, loaded }: OpenRegistry, id: 
   for (const each of [config.vault.folder, config.secondVault?.folder]) {
     if (each === undefined) continue;
     const vaultFolder = await resolveRealPath(path(each));
-    if (isWithin(realFolder, vaultFolder) || isWithin(vaultFolder, realFolder)) {
+    if (isSubpath(realFolder, vaultFolder) || isSubpath(vaultFolder, realFolder)) {
       throw new UsageError(`${folder} and the vault ${vaultFolder} are one inside the other`, 'Use separate folders.');
     }
   }
@@ -19,11 +19,11 @@ export async function assertSeparateFolder({ vault, loaded }: OpenRegistry, id: 
     const { member, state, destination } = value;
     if (member === id || state === 'left' || destination?.kind !== 'folder') continue;
     const otherFolder = await resolveRealPath(destination.path);
-    if (!isWithin(realFolder, otherFolder) && !isWithin(otherFolder, realFolder)) continue;
+    if (!isSubpath(realFolder, otherFolder) && !isSubpath(otherFolder, realFolder)) continue;
     const relation = otherFolder === realFolder ? 'is the folder of' : 'is inside the folder of, or contains that of,';
     throw new UsageError(`${folder} ${relation} ${member}`, 'Give each member a separate folder.');
   }
 }
 
-const isWithin = (inner: string, outer: string): boolean =>
+const isSubpath = (inner: string, outer: string): boolean =>
   inner === outer || inner.startsWith(outer.endsWith(sep) ? outer : `${outer}${sep}`);

@@ -1,9 +1,9 @@
 import type { UnreadableMember } from '../../vault/members/members.ts';
 import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
-import { isOff } from './deliver-now.ts';
-import { lookAtMembers } from './look.ts';
-import { openRegistry } from './members.ts';
+import { isMemberDisabled } from './local-delivery.ts';
+import { readMembersOverview } from './overview.ts';
+import { openRegistry } from './registry.ts';
 
 export interface MemberList {
   readonly status: 'MEMBERS' | 'NO_MEMBERS' | 'DAMAGED';
@@ -20,13 +20,13 @@ export interface MemberList {
 /** Lists every member with its delivery progress. */
 export async function listMembers(ctx: Context): Promise<MemberList> {
   const registry = await openRegistry(ctx);
-  const { statuses, unreadable, lost: warnings } = await lookAtMembers(registry.vault);
+  const { statuses, unreadable, lost: warnings } = await readMembersOverview(registry.vault);
   const isDamaged = unreadable.length > 0 || warnings.length > 0;
   const known = new Set([...statuses.map(({ member }) => String(member.member)), ...unreadable.map(({ id }) => id)]);
   return {
     status: isDamaged ? 'DAMAGED' : statuses.length === 0 ? 'NO_MEMBERS' : 'MEMBERS',
     vault: registry.vault.url,
-    members: statuses.map((status) => ({ status, isDisabled: isOff(registry, status.member) })),
+    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(registry, status.member) })),
     unreadable,
     warnings,
     unregistered: (ctx.config.members ?? []).map(({ id }) => String(id)).filter((id) => !known.has(id)),

@@ -1,6 +1,6 @@
 import type { Member } from '../../core/members/members.ts';
-import { isOff } from './deliver-now.ts';
-import type { OpenRegistry } from './members.ts';
+import { isMemberDisabled } from './local-delivery.ts';
+import type { OpenRegistry } from './registry.ts';
 
 /** A member after a change. */
 export interface MemberResult {
@@ -22,7 +22,7 @@ export const hasPassedCheck = ({ check }: Member): boolean => check !== null && 
 export function toMemberResult(registry: OpenRegistry, member: Member): MemberResult {
   const hasFailed = member.state !== 'left' && member.check !== null && !hasPassedCheck(member);
   const status = hasFailed ? 'CHECK_FAILED' : (member.state.toUpperCase() as Uppercase<Member['state']>);
-  return { status, member, isDisabled: isOff(registry, member) };
+  return { status, member, isDisabled: isMemberDisabled(registry, member) };
 }
 
 export const toCheckStartedResult = (registry: OpenRegistry, member: Member, execution: string): MemberResult => ({

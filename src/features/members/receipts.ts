@@ -12,7 +12,7 @@ import {
 } from '../../vault/members/documents.ts';
 import type { Context } from '../shared/context.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
-import { openRegistry, requireMember } from './members.ts';
+import { openRegistry, requireMember } from './registry.ts';
 
 export interface ReceiptsRequest {
   readonly member: string;

@@ -4,7 +4,7 @@ import { checkMember } from '../../vault/members/check.ts';
 import type { Context } from '../shared/context.ts';
 import { type DeployedDelivery, openDeployedDelivery } from './deployed-delivery.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';
-import { type OpenRegistry, openRegistry, requireMember } from './members.ts';
+import { type OpenRegistry, openRegistry, requireMember } from './registry.ts';
 import { applyAction, enableDeliveries, type MemberRequest } from './update.ts';
 
 /** Ends a suspension and makes the member a backup target, if a check of its destination passes. */

@@ -6,7 +6,7 @@ import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
 import { type MemberResult, toMemberResult } from './member-result.ts';
-import { type OpenRegistry, openRegistry, requireMember } from './members.ts';
+import { type OpenRegistry, openRegistry, requireMember } from './registry.ts';
 
 export interface MemberRequest {
   readonly member: string;

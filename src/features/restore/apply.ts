@@ -2,8 +2,8 @@ import { ConfigMissing } from '../../config/missing.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { ApprovalMissing, refuseUnapproved } from './apply/fence/approval.ts';
-import { rdsTargets } from './apply/snapshots.ts';
+import { ApprovalMissing, assertApproved } from './apply/fence/approval.ts';
+import { listRdsTargets } from './apply/snapshots.ts';
 import { chainTarget, requireDatadir } from './apply/targets/chain.ts';
 import { databasesTarget } from './apply/targets/databases.ts';
 import { nodeTarget } from './apply/targets/node.ts';
@@ -12,7 +12,7 @@ import type { ApplyResult } from './apply/targets/results.ts';
 import { prepareSetJob, type SetJob } from './apply/targets/set-job.ts';
 import type { ApplyRequest, RestoreTarget } from './apply/targets/target.ts';
 import { volumesTarget } from './apply/targets/volumes.ts';
-import { onVolumes } from './apply/volumes.ts';
+import { listVolumeComponents } from './apply/volumes.ts';
 import { type AnyPlan, readPlan } from './plan-file.ts';
 
 /**
@@ -38,8 +38,8 @@ export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyReque
 /** The first match handles the plan. `volumes` and `rds` also restore the dumps of a plan that has both. */
 const SET_TARGETS: readonly (readonly [matches: (plan: RestorePlan) => boolean, RestoreTarget<SetJob>])[] = [
   [(plan) => plan.components.some(({ target }) => target.kind === 'node'), nodeTarget],
-  [(plan) => onVolumes(plan).length > 0, volumesTarget],
-  [(plan) => rdsTargets(plan).length > 0, rdsTarget],
+  [(plan) => listVolumeComponents(plan).length > 0, volumesTarget],
+  [(plan) => listRdsTargets(plan).length > 0, rdsTarget],
 ];
 
 const selectSetTarget = (plan: RestorePlan): RestoreTarget<SetJob> =>
@@ -81,7 +81,7 @@ function requireConfig(ctx: VaultContext): Context {
 /** Rejects with `ApprovalMissing`. A dry run only warns. */
 async function checkApproval({ ctx, plan, request, options }: SetJob): Promise<void> {
   try {
-    await refuseUnapproved(plan, ctx.config.restore?.people ?? 1, ctx.actor, options);
+    await assertApproved(plan, ctx.config.restore?.people ?? 1, ctx.actor, options);
   } catch (error) {
     if (request.dryRun !== true || !(error instanceof ApprovalMissing)) throw error;
     ctx.report({ type: 'warning', message: `${error.message}. ${error.remedy}` });

@@ -12,7 +12,7 @@ import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { secondsOf, toleranceOf } from './plan/tolerance.ts';
+import { getWaitSeconds, parseTolerance } from './plan/tolerance.ts';
 import { getUsersNode } from './plan/users/read.ts';
 
 export interface DeduplicationRequest {
@@ -54,7 +54,7 @@ export async function awaitDeduplication(ctx: Context, request: DeduplicationReq
   const { ledgerApi } = node;
   const now = () => ctx.clock.now();
   const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, now());
-  const tolerance = toleranceOf(request.tolerance);
+  const tolerance = parseTolerance(request.tolerance);
   const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
   let reported = { state: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {
@@ -63,7 +63,7 @@ export async function awaitDeduplication(ctx: Context, request: DeduplicationReq
     const synchronizers = times === 'unreachable' ? [] : times;
     const connected = synchronizers.filter(({ isConnected }) => isConnected);
     const waits = deduplicationWaits.map((wait): DedupWait => {
-      const needed = { stoppedBy: stoppedBy.getTime(), seconds: secondsOf(wait, tolerance) };
+      const needed = { stoppedBy: stoppedBy.getTime(), seconds: getWaitSeconds(wait, tolerance) };
       return { id: wait.id, text: wait.text, progress: computeWaitProgress(connected, needed) };
     });
     const pending = waits.filter(isPending);

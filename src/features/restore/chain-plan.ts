@@ -17,14 +17,19 @@ import { getChainFileKey } from '../../vault/layout.ts';
 import type { Environment, VaultContext } from '../shared/context.ts';
 import { writeNewFile } from '../shared/new-file.ts';
 import { findClient } from './apply/chain/client.ts';
+import { queryGethVersion } from './apply/chain/compatible-client.ts';
 import { ClientFailed, ClientMissing } from './apply/chain/errors.ts';
-import { gethVersion } from './apply/chain/fit-client.ts';
 import { readGenesis } from './apply/chain/restore.ts';
-import { hasPayloadSets, refuseDoubt, type SoundHistory, soundHistory } from './apply/chain/sound-history.ts';
+import {
+  assertHistoryVerified,
+  hasPayloadSets,
+  readValidHistory,
+  type ValidHistory,
+} from './apply/chain/valid-history.ts';
+import { type ClientSettings, resolveClientSettings } from './chain-settings.ts';
+import { findChainConfig, surveyCopies, surveyNodes } from './chain-survey.ts';
 import type { RestorePlanRequest } from './plan/request.ts';
 import { writePlan } from './plan-file.ts';
-import { type ClientSettings, clientSettings } from './settings.ts';
-import { findChainConfig, surveyCopies, surveyNodes } from './survey.ts';
 
 export interface ChainPlanResult {
   readonly kind: 'chain';
@@ -51,11 +56,11 @@ export async function planChainRestore(
 ): Promise<ChainPlanResult> {
   const configured = ctx.findConfig();
   const publicKeys = await ctx.readTrustedKeys();
-  const history = await soundHistory(node, { vault, publicKeys, signal: ctx.signal }, set?.seq);
-  if (request.accept?.includes('unproven') !== true) refuseDoubt(history);
+  const history = await readValidHistory(node, { vault, publicKeys, signal: ctx.signal }, set?.seq);
+  if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
   const { seq } = history.head.value;
   const file = request.out ?? `restore-${node}-${seq}.json`;
-  const settings = await clientSettings(request, ctx.resolvePath('.'), configured, node, async () =>
+  const settings = await resolveClientSettings(request, ctx.resolvePath('.'), configured, node, async () =>
     history.records.at(-1),
   );
   const { client, binary, args } = settings;
@@ -162,7 +167,7 @@ async function describeGethHazard(program: string, genesis: unknown, env: Enviro
   const binary = needsOldGeth(genesis) ? await findClient(program, env).catch(ignoreMissingClient) : undefined;
   return describeGethIncompatibility(
     genesis,
-    binary === undefined ? undefined : { binary, version: await gethVersion(binary, env) },
+    binary === undefined ? undefined : { binary, version: await queryGethVersion(binary, env) },
   );
 }
 
@@ -172,7 +177,7 @@ function ignoreMissingClient(error: unknown): undefined {
 }
 
 /** The part of a plan that comes from the vault. */
-function describeHistory({ head, records, doubts }: SoundHistory, vault: Vault, now: Date) {
+function describeHistory({ head, records, doubts }: ValidHistory, vault: Vault, now: Date) {
   const { network, node, protocol, seq, slot, sealedAt } = head.value;
   const end = getEndBlock(records.at(-1));
   if (end === null) throw new TypeError('a sound history has a record');

@@ -8,7 +8,7 @@ import { checkNetwork, isWaitPending, type NetworkComparison } from './plan/chec
 import { checkFailover } from './plan/failover/check.ts';
 import { endNetworkRestore } from './plan/guard/markers.ts';
 import { recordFailoverMoves } from './plan/guard/moves.ts';
-import { keepFailover, keepServers, recordFits } from './plan/record.ts';
+import { recordFits, recordPromotedStandbys, recordRestoredServers } from './plan/record.ts';
 import { describeWait, formatPartId } from './plan/runbooks/wording.ts';
 import { readPlan } from './plan-file.ts';
 
@@ -51,7 +51,7 @@ async function checkAfterFailover(
   const promotedBy = ctx.clock.now().getTime();
   const result = await pollChecks(ctx, wait, async () => {
     const { promoted, ...comparison } = await checkFailover(ctx, plan, { toleranceSeconds, promotedBy });
-    await keepFailover(ctx, plan, promoted);
+    await recordPromotedStandbys(ctx, plan, promoted);
     await recordFailoverMoves(ctx, plan, promoted);
     if (getStatus(comparison) === 'fits') await recordFits(ctx, plan, comparison.readers);
     return comparison;
@@ -74,7 +74,7 @@ async function checkAfterRestore(
   return pollChecks(ctx, wait, async () => {
     const comparison = await checkNetwork(ctx, { ...plan, toleranceSeconds }, restores);
     if (getStatus(comparison) === 'fits') {
-      await keepServers(ctx, plan);
+      await recordRestoredServers(ctx, plan);
       const readers = staying.filter((id) => comparison.readers.includes(id));
       await recordFits(ctx, plan, readers);
     }

@@ -2,8 +2,14 @@ import * as z from 'zod';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
+import {
+  assertFolderFree,
+  type ComponentSource,
+  openComponent,
+  unpackSecretFolder,
+  writeSecretFile,
+} from './component-files.ts';
 import { createStatement, type FenceConfirmation } from './fence-statement.ts';
-import { type ComponentSource, openComponent, refuseFull, unpackSecretly, writeSecretly } from './one-component.ts';
 import { fenceUnpacking } from './plan/unpack-fence.ts';
 
 export interface ExtractRequest extends ComponentSource {
@@ -37,11 +43,11 @@ export async function extractComponent(ctx: VaultContext, request: ExtractReques
   const file = ctx.resolvePath(request.to);
   const unpacked = artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
   if (unpacked && !lookOnly) {
-    await refuseFull(file);
+    await assertFolderFree(file);
     await fenceUnpacking(ctx, { set, component, to: file, statement: fenced && createStatement(ctx, fenced) });
   }
-  if (unpacked) await unpackSecretly(file, bytes, ctx);
-  else await writeSecretly(file, bytes, ctx.signal);
+  if (unpacked) await unpackSecretFolder(file, bytes, ctx);
+  else await writeSecretFile(file, bytes, ctx.signal);
   const { protocol, facts } = set.manifest.value;
   const steps = lookOnly ? undefined : getSetLedger(protocol).listFileSteps?.(component, facts);
   return {

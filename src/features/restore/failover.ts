@@ -10,7 +10,7 @@ import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { findMembers, listFollowUps, listWaits } from './plan/failover/duties.ts';
 import { hasStandby, type Moved, readStandbys, readSurvivor, type Survivor } from './plan/failover/successors.ts';
-import { type ConfiguredPart, configuredParts, listInvariants, resolvePartIds } from './plan/parts.ts';
+import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from './plan/parts.ts';
 import { writePlan } from './plan-file.ts';
 
 export interface FailoverRequest {
@@ -39,7 +39,7 @@ export interface FailoverResult {
 
 /** Plans the move of lost databases to their standbys. Promotes nothing. */
 export async function planFailover(ctx: Context, request: FailoverRequest): Promise<FailoverResult> {
-  const parts = configuredParts(ctx);
+  const parts = listConfiguredParts(ctx);
   const lost = selectLostParts(parts, request.lost);
   const invariants = listInvariants(parts);
   const moved = await readStandbys(ctx, lost, request.statement);

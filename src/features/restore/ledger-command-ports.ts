@@ -19,7 +19,7 @@ import { prepareNode } from '../shared/nodes.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { openComponent, refuseTaken, writeSecretly } from './one-component.ts';
+import { assertPathFree, openComponent, writeSecretFile } from './component-files.ts';
 
 /** Creates the ports that a ledger's own commands use. Each resource is opened at its first use. */
 export function createLedgerCommandPorts(
@@ -58,10 +58,10 @@ export function createLedgerCommandPorts(
     readUserFile: (path, maxBytes) => readBoundedFile(ctx.resolvePath(path), maxBytes),
     newFile: async (path) => {
       const file = ctx.resolvePath(path);
-      await refuseTaken(file);
+      await assertPathFree(file);
       return file;
     },
-    writeSecret: (path, bytes) => writeSecretly(path, bytes, signal),
+    writeSecret: (path, bytes) => writeSecretFile(path, bytes, signal),
     records: createLedgerRecords(node.protocol, {
       vault,
       signal,

@@ -2,7 +2,7 @@ import { isChainNode } from '../../config/order.ts';
 import { listVaultNodes } from '../../vault/manifests.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { ChainPlanResult } from './chain-plan.ts';
-import { refuseMixed } from './plan/choose-set.ts';
+import { assertSetBelongsToNode } from './plan/choose-set.ts';
 import { findConfiguredContext } from './plan/configured-context.ts';
 import { planNetworkRestore } from './plan/network/plan.ts';
 import type { NetworkPlanResult } from './plan/network/plan-folder.ts';
@@ -19,7 +19,7 @@ export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanRe
  */
 export async function planRestore(ctx: VaultContext, original: RestorePlanRequest): Promise<RestorePlanResult> {
   const request = await resolveLostChain(ctx, original);
-  refuseMixed(request.node, request.set);
+  assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
   const servers = request.at === undefined ? undefined : configured && (await planServerRestore(configured, request));
   if (servers !== undefined) return servers;

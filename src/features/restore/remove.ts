@@ -6,10 +6,10 @@ import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
-import { type FoundDatabase, removeLeftDatabases } from './apply/left-databases.ts';
-import { removeCommand } from './plan/left-databases.ts';
-import { prepareStopped } from './plan/prepare-stopped.ts';
-import { restoreSources } from './plan/sources.ts';
+import { dropLeftoverDatabases, type FoundDatabase } from './apply/leftover-databases.ts';
+import { formatRemoveCommand } from './plan/leftover-databases.ts';
+import { prepareStoppedNode } from './plan/prepare-stopped.ts';
+import { resolveRestoreSources } from './plan/sources.ts';
 
 export interface RemoveRequest {
   readonly databases: readonly string[];
@@ -44,9 +44,12 @@ export async function removeLeftovers(ctx: Context, request: RemoveRequest): Pro
   const databases: FoundDatabase[] = [];
   for (const [name = '', names] of byNode) {
     const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
-    const { node } = await prepareStopped(ctx, getNode(config, name), vault, newest);
-    const sources = [...(await restoreSources(ctx, node)).values()];
-    const { removed, orphans } = await removeLeftDatabases(name, names, sources, { environment: ctx.childEnv, vault });
+    const { node } = await prepareStoppedNode(ctx, getNode(config, name), vault, newest);
+    const sources = [...(await resolveRestoreSources(ctx, node)).values()];
+    const { removed, orphans } = await dropLeftoverDatabases(name, names, sources, {
+      environment: ctx.childEnv,
+      vault,
+    });
     databases.push(...removed);
     reportOrphans(ctx, orphans);
   }
@@ -57,7 +60,7 @@ export async function removeLeftovers(ctx: Context, request: RemoveRequest): Pro
 function reportOrphans(ctx: Context, orphans: readonly FoundDatabase[]): void {
   for (const [set, databases] of Map.groupBy(orphans, (orphan) => orphan.set)) {
     const names = databases.map(({ database }) => database);
-    const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is of no use: ${removeCommand(ctx, names)}`;
+    const message = `the restore from ${set} cannot be undone any more, so ${names.join(', ')} is of no use: ${formatRemoveCommand(ctx, names)}`;
     ctx.report({ type: 'warning', message });
   }
 }

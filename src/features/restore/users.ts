@@ -9,7 +9,7 @@ import { type VerifySetOptions, verifySingleSet } from '../../vault/verify/verif
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
-import { newestUsable } from './plan/choose-set.ts';
+import { findNewestUsableSet } from './plan/choose-set.ts';
 import { findCaptureBeforeRestore } from './plan/users/captures.ts';
 import { getUsersNode, readVerifiedUsers } from './plan/users/read.ts';
 
@@ -64,7 +64,7 @@ async function chooseCapture(
     const message = `${chosen}, at ${before.restoredAt}. To take a later one, name it with --set.`;
     ctx.report({ type: 'progress', message });
   }
-  return newestUsable(node, now, { ...options, upTo: before?.capture.seq });
+  return findNewestUsableSet(node, now, { ...options, upTo: before?.capture.seq });
 }
 
 const Lines = z.array(z.string());

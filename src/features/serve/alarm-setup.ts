@@ -7,7 +7,7 @@ import { allowOrigins } from '../../io/http-guard.ts';
 import { createJsonStore } from '../../local/json-store.ts';
 import { pause } from '../../local/timers.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { PROCESS_GONE, standingOf } from '../backup/standing.ts';
+import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
 import { getNode, type LoadedConfig } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
@@ -113,7 +113,7 @@ async function findIdentitiesError({ vault }: ServeContext, node: string): Promi
 /** The slot and error name of a node's latest failed run. Undefined if there is none, or if the vault cannot be read. */
 async function findLastFailure(ctx: ServeContext, node: string) {
   try {
-    const { failed } = await standingOf(ctx.vault, node, ctx.clock.now());
+    const { failed } = await readNodeBackupStatus(ctx.vault, node, ctx.clock.now());
     return failed?.error === undefined ? undefined : { slot: failed.slot, error: failed.error.name };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -9,9 +9,9 @@ import { checkDueMembers } from '../../vault/members/check.ts';
 import type { DeliveryEnd } from '../../vault/members/deliver.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { readBackMember } from '../../vault/members/read-back-member.ts';
-import { deliverNow, isOff, ownOf } from '../members/deliver-now.ts';
-import { lookAtMembers } from '../members/look.ts';
-import type { OpenRegistry } from '../members/members.ts';
+import { deliverLocally, isMemberDisabled, listLocalMembers } from '../members/local-delivery.ts';
+import { readMembersOverview } from '../members/overview.ts';
+import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { formatBytes } from '../shared/format.ts';
@@ -112,7 +112,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
   };
   try {
     await runAndLogFailure(round, 'the delivery to members failed', async () => {
-      const { damages } = await deliverNow({ ...ctx, signal }, registry, { takes: claim, onArrived });
+      const { damages } = await deliverLocally({ ...ctx, signal }, registry, { takes: claim, onArrived });
       for (const { message } of damages) logProgress(ctx, `the delivery to members failed: ${message}`);
     });
   } finally {
@@ -124,16 +124,16 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
 /** The most bytes that are read back for each member and hour. A disk needs some minutes for this. */
 const MAX_READ_BACK_BYTES = 32 * 2 ** 30;
 
-const listLocalMembers = async (registry: OpenRegistry): Promise<Member[]> =>
-  ownOf(registry, (await readMembers(registry.vault)).members);
+const readLocalMembers = async (registry: OpenRegistry): Promise<Member[]> =>
+  listLocalMembers(registry, (await readMembers(registry.vault)).members);
 
 const checkDestinations = async ({ registry }: Round): Promise<void> =>
-  checkDueMembers(registry, await listLocalMembers(registry));
+  checkDueMembers(registry, await readLocalMembers(registry));
 
 /** Reads delivered objects back to verify them. One member at a time, because this is not urgent. */
 async function readBackMembers({ registry, ctx, signal }: Round): Promise<void> {
   const ports = { ...registry, signer: await openSigner(ctx), signal };
-  for (const member of await listLocalMembers(registry)) {
+  for (const member of await readLocalMembers(registry)) {
     try {
       const { objects, bytes, fault } = await readBackMember(ports, member, { bytes: MAX_READ_BACK_BYTES });
       if (objects > 0)
@@ -149,13 +149,13 @@ async function readBackMembers({ registry, ctx, signal }: Round): Promise<void> 
 
 async function updateAlarms({ registry, ctx, alarms, signal }: Round): Promise<void> {
   const { vault, clock } = registry;
-  const { statuses, unreadable, lost } = await lookAtMembers(vault);
+  const { statuses, unreadable, lost } = await readMembersOverview(vault);
   for (const line of lost) logProgress(ctx, line);
   for (const { id, fault } of unreadable) {
     await alarms.raise('MEMBER_SUSPENDED', id, fault.name, { what: fault.message, error: fault }, signal);
   }
   for (const { member, chains, lastReceiptAt } of statuses) {
-    if (isOff(registry, member)) continue;
+    if (isMemberDisabled(registry, member)) continue;
     const behindSince = chains.map((chain) => chain.behindSince);
     for (const [alarm, what] of Object.entries(
       evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),

@@ -8,11 +8,11 @@ import { findNewestSignedManifest } from '../../vault/chain/newest-history.ts';
 import { readRecoveryPoint } from '../../vault/chain/observations.ts';
 import { findNewestVerifiedSet } from '../../vault/sets/newest.ts';
 import { loadTrustedKeys } from '../../vault/trust.ts';
-import { startStoppedFirst } from '../backup/halts.ts';
+import { restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import type { NodeReplication } from '../doctor/replication.ts';
 import { needsReplicationCheck, readNodeReplication } from '../doctor/replication.ts';
-import { replicaFault } from '../lightning/commands/faults.ts';
-import { openRegistry } from '../members/members.ts';
+import { findReplicaFault } from '../lightning/use-cases/faults.ts';
+import { openRegistry } from '../members/registry.ts';
 import { getNode, type LoadedConfig, openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { prepareNode } from '../shared/nodes.ts';
@@ -37,7 +37,7 @@ export async function prepareServe(base: Context): Promise<ServeSetup> {
   const { clock } = base;
   const log = (message: string) => logProgress(base, message);
   const warn = (message: string) => logWarning(base, message);
-  await startStoppedFirst(base, clock, warn);
+  await restartStoppedNodesOrWarn(base, clock, warn);
   const ctx = { ...base, vault: await base.openVault() };
   const nodes = await listServedNodes(ctx);
   await openSigner(ctx);
@@ -89,7 +89,7 @@ async function readLightningReplication(
     const node = getNode(config, name);
     const folder = isChainNode(node) ? undefined : getSetLedger(node.protocol).getReplicationFolder?.(node);
     if (folder === undefined) continue;
-    const fault = await replicaFault(folder);
+    const fault = await findReplicaFault(folder);
     // The fault's code is the alarm's reason, because its text changes with the amount of missing data.
     found.push({ node: name, ...(fault ? { problems: [fault.what], reason: fault.code } : { problems: [] }) });
   }

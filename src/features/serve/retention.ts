@@ -8,10 +8,10 @@ import type { Vault } from '../../core/vault.ts';
 import { refillReserve, withReserve } from '../../local/reserve.ts';
 import { copyVault } from '../../vault/copies/copy-vault.ts';
 import { applyRetention, type KeepCounts, planRetention, type RetentionResult } from '../../vault/sets/retain.ts';
-import { maxGapHours, ownVolumes, snapshotJanitorOf } from '../backup/own-snapshots.ts';
-import { keepOf } from '../backup/snapshot-budget.ts';
+import { getNodeRetention } from '../backup/snapshot-budget.ts';
 import { getNode, openSigner } from '../shared/config.ts';
 import { formatBytes } from '../shared/format.ts';
+import { getMaxGapHours, openRdsJanitor, openVolumeJanitor } from '../shared/node-snapshots.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
@@ -26,12 +26,12 @@ export async function applyNodeRetention(
 ): Promise<RetentionSummary> {
   const { config } = ctx;
   const named = getNode(config, node);
-  const keep = isSetNode(named) ? keepOf(config, named) : {};
+  const keep = isSetNode(named) ? getNodeRetention(config, named) : {};
   const first = {
     vault: ctx.vault,
     location: config.vault,
-    rds: await snapshotJanitorOf(config, node),
-    volumes: await ownVolumes(ctx, config, node),
+    rds: await openRdsJanitor(config, node),
+    volumes: await openVolumeJanitor(ctx, config, node),
   };
   const { damaged, ...result } = await expireSets(ctx, first, node, keep, signal);
   return { done: describeRetention(result), damaged };
@@ -95,7 +95,7 @@ async function expireSets(
     timeZone,
     publicKeys,
     now: clock.now(),
-    maxGapHours,
+    maxGapHours: getMaxGapHours,
     ...(rds && { snapshots: await rds.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   });

@@ -8,8 +8,8 @@ import type { Vault } from '../../core/vault.ts';
 import { findContinuationSlot } from '../../vault/chain/newest-history.ts';
 import { findRecentReplacement } from '../../vault/chain/observations.ts';
 import { readCurrentSettings } from '../../vault/chain/settings.ts';
-import { deploymentOf } from '../backup/chain/on-aws.ts';
-import { refuseSnapshots } from '../backup/snapshot-sources.ts';
+import { findChainDeployment } from '../backup/chain/on-aws.ts';
+import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { type LoadedConfig } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -41,7 +41,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       continue;
     }
     const prepared = await prepareNode(ctx, each);
-    refuseSnapshots(prepared);
+    assertLocalCaptureSupported(prepared);
     const { name } = prepared.node;
     nodes.push({ name, schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone) });
   }
@@ -58,7 +58,7 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
 
 /** Whether the deployed schedules run this node. */
 const isOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
-  isChainNode(node) ? deploymentOf(config, node) !== undefined : runsOnAws(config, node);
+  isChainNode(node) ? findChainDeployment(config, node) !== undefined : runsOnAws(config, node);
 
 async function readChainSchedule(
   vault: Vault,

@@ -11,7 +11,7 @@ import { isInHistory } from '../../vault/chain/newest-history.ts';
 import { recordRefusal } from '../../vault/leases.ts';
 import { SETS } from '../../vault/manifest-log.ts';
 import { isSealed, readNewestSetSize } from '../../vault/sets/newest.ts';
-import { chainProgress } from '../backup/chain/backup.ts';
+import { createChainProgress } from '../backup/chain/backup.ts';
 import { runChain } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { runBackup, SlotRunning } from '../backup/run-backup.ts';
@@ -102,7 +102,7 @@ async function exportChain(
   signal: AbortSignal,
 ): Promise<RunResult> {
   await warnOfKeyProblems(ctx, node.name);
-  const progress = chainProgress({ note: (line) => logProgress(ctx, `${node.name}: ${line}`) });
+  const progress = createChainProgress({ note: (line) => logProgress(ctx, `${node.name}: ${line}`) });
   try {
     const request = { slot: Slot.parse(slot), reason: 'schedule' } as const;
     const { outcome, manifest, vault } = await runChain(ctx, node, request, {

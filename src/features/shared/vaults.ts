@@ -36,15 +36,15 @@ export async function probeVaultLocation(
   again = false,
 ): Promise<boolean> {
   if (folder === undefined) return (await import('../../aws/open-bucket.ts')).testBucketSuitability(s3, again);
-  const place = path(folder);
-  await probeDisk(place);
-  if ((await createFolderVault(place).stat(FORMAT_KEY)) !== undefined) return true;
-  await assertMounted(path('.ledgerhold'), place);
-  await assertNoForeignFiles(place);
+  const target = path(folder);
+  await probeDisk(target);
+  if ((await createFolderVault(target).stat(FORMAT_KEY)) !== undefined) return true;
+  await assertMounted(path('.ledgerhold'), target);
+  await assertNoForeignFiles(target);
   // In an earlier version `~` was a folder beside the config.
   const before = path(`./${folder}`);
   if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
-  throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${place}.`);
+  throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
 }
 
 /** The vault of a plan. If the config has the same vault, uses the config's settings for it. */

@@ -49,7 +49,7 @@ export function checkDumps(
     ...exclusions.map(({ finding }) => finding),
     ...pruned.map((text) => createDumpViolation('READER_PRUNED', 'order', text, PRUNED_REMEDY)),
     ...(verdict.status === 'violated' ? verdict.violations : []).map((text) =>
-      createDumpViolation('POSITIONS_VIOLATED', 'order', text, IN_ORDER),
+      createDumpViolation('POSITIONS_VIOLATED', 'order', text, DUMP_ORDER_REMEDY),
     ),
     ...(verdict.status === 'unknown' && compared.length > 1 ? verdict.reasons : [])
       .filter((text) => !pruned.includes(text))
@@ -58,7 +58,7 @@ export function checkDumps(
   return { status: getFindingsStatus(findings), comparisons: verdict.comparisons, findings };
 }
 
-export const IN_ORDER =
+export const DUMP_ORDER_REMEDY =
   'Try an older dump of the node that is ahead, together with the same other dump. From now on, start each dump after the one before has ended: apps, then participants and mediators, then sequencers.';
 
 const PRUNED_REMEDY =

@@ -5,8 +5,8 @@ import type { Vault } from '../../core/vault.ts';
 import { readManifest } from '../../vault/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
-import { upgradeSinceSet } from '../backup/synchronizer.ts';
 import type { VaultContext } from '../shared/context.ts';
+import { describeUpgradeSinceSet } from '../shared/network-upgrade.ts';
 
 /** Lists the network upgrades since each node's newest set, as notes. They do not change the verdict. */
 export async function listUpgradeNotes(
@@ -22,7 +22,7 @@ export async function listUpgradeNotes(
     if (seq === undefined || isChainNode(node)) continue;
     // An unreadable manifest is a finding already.
     const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));
-    const upgrade = manifest && (await upgradeSinceSet(node, manifest.value, ctx.signal));
+    const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
     if (upgrade === undefined) continue;
     const set = formatSetId(node.name, seq);
     notes.push({ level: 'note', code: 'SYNCHRONIZER_UPGRADED', about: set, text: `${set}: ${upgrade}` });

@@ -3,8 +3,8 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { getVolumeSnapshotId, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
-import { ownVolumes } from '../backup/own-snapshots.ts';
 import type { VaultContext } from '../shared/context.ts';
+import { openVolumeJanitor } from '../shared/node-snapshots.ts';
 
 /**
  * Creates a function that checks that a set's volume snapshots still exist. The vault has only their names, so the
@@ -49,7 +49,7 @@ async function listNodeSnapshots(
     if (config?.network !== network) return 'there is no config of its network';
     const node = config.nodes.find((each) => each.name === name);
     if (node === undefined || !isSetNode(node)) return `the config has no ${name}`;
-    const volumes = await ownVolumes(ctx, config, name);
+    const volumes = await openVolumeJanitor(ctx, config, name);
     return (await volumes?.list(name)) ?? { snapshots: [], places: new Set() };
   } catch (error) {
     if (error instanceof LedgerholdError) return error.message;

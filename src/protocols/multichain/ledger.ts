@@ -28,7 +28,7 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   omitUncapturable,
   listSetRisks,
   listFileSteps,
-  verbs: multichainCommands,
+  commands: multichainCommands,
   fence: multichainFence,
   gate: createRestoreGate,
   // One secret for the JSON-RPC password, and one for the copy of the keys.

@@ -20,7 +20,7 @@ export const spliceLedger: SetLedger<SpliceNode> = {
     return warning === undefined ? [] : [warning];
   },
   checks: [identitiesCheck, scanCheck],
-  verbs: spliceCommands,
+  commands: spliceCommands,
   listMissingFacts: listUnavailableFacts,
   describeNetworkUpgrade: async ({ scan }, { facts }, { http, signal }) =>
     scan === undefined

@@ -5,7 +5,7 @@ import { isChainNode } from '../../../src/config/order.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { getChainMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
-import { deploymentOf } from '../../../src/features/backup/chain/on-aws.ts';
+import { findChainDeployment } from '../../../src/features/backup/chain/on-aws.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
@@ -99,5 +99,5 @@ test.each([
     ],
   });
   const [node] = config.nodes.filter(isChainNode);
-  expect(deploymentOf(config, node as EthereumNode)).toEqual(expected);
+  expect(findChainDeployment(config, node as EthereumNode)).toEqual(expected);
 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
 import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
-import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';
-import { captureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
+import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
+import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
+import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {
   const left = {
@@ -18,7 +18,7 @@ test('what a restore has left is one line each, with the command that removes it
     remove: 'rm-it',
   } as const;
   expect(
-    leftRows([
+    renderLeftoverRows([
       { ...left, database: 'one', removable: true, when: 'at any time' },
       { ...left, database: 'two', removable: false, when: 'later', bytes: null },
     ]),
@@ -83,12 +83,12 @@ describe('progress', () => {
       ['app', 'participant'],
       () => now,
     );
-    const progress = captureProgress(view, () => now);
-    progress.tell('app', { kind: 'started' });
+    const progress = createCaptureProgress(view, () => now);
+    progress.onEvent('app', { kind: 'started' });
     for (now = 1000; now <= 30_000; now += 1000) {
-      progress.tell('app', { kind: 'progress', progress: { bytes: now * 1000 } });
+      progress.onEvent('app', { kind: 'progress', progress: { bytes: now * 1000 } });
     }
-    progress.tell('app', { kind: 'failed', error: new Error('gone') });
+    progress.onEvent('app', { kind: 'failed', error: new Error('gone') });
     expect(lines[0]).toBe('app          started');
     expect(lines).toHaveLength(5);
     expect(lines[1]).toContain('10.0 MB, 1.0 MB/s');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import { writeSecretly } from '../../../src/features/restore/one-component.ts';
+import { writeSecretFile } from '../../../src/features/restore/component-files.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -209,7 +209,7 @@ describe('a file of secrets', () => {
       expect([only, others]).toEqual([expect.stringMatching(/^secret\.unfinished-/), []]);
       expect((await stat(join(folder, only ?? ''))).mode & 0o777).toBe(0o600);
     };
-    await writeSecretly(path(), pieces(look), signal);
+    await writeSecretFile(path(), pieces(look), signal);
     expect(await readdir(folder)).toEqual(['secret']);
     expect(await readFile(path(), 'utf8')).toBe('half whole');
     expect((await stat(path())).mode & 0o777).toBe(0o600);
@@ -218,16 +218,16 @@ describe('a file of secrets', () => {
 
   test('leaves nothing behind that fails or is given up', async () => {
     const failing = pieces(() => Promise.reject(new RangeError('damaged')));
-    await expect(writeSecretly(path(), failing, signal)).rejects.toThrow('damaged');
-    await expect(writeSecretly(path(), pieces(), AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');
+    await expect(writeSecretFile(path(), failing, signal)).rejects.toThrow('damaged');
+    await expect(writeSecretFile(path(), pieces(), AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');
     expect(await readdir(folder)).toEqual([]);
     await rm(folder, { recursive: true });
   });
 
   test('never takes the place of another, not even of one that has come meanwhile', async () => {
     const meanwhile = pieces(() => writeFile(path(), 'another'));
-    await expect(writeSecretly(path(), meanwhile, signal)).rejects.toMatchObject({ name: 'FileExists' });
-    await expect(writeSecretly(path(), pieces(), signal)).rejects.toMatchObject({ name: 'FileExists' });
+    await expect(writeSecretFile(path(), meanwhile, signal)).rejects.toMatchObject({ name: 'FileExists' });
+    await expect(writeSecretFile(path(), pieces(), signal)).rejects.toMatchObject({ name: 'FileExists' });
     expect(await readFile(path(), 'utf8')).toBe('another');
     expect(await readdir(folder)).toEqual(['secret']);
     await rm(folder, { recursive: true });

@@ -7,7 +7,7 @@ import { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { chooseVerifiedStates } from '../../../src/features/restore/plan/network/verified-states.ts';
-import { configuredParts, listInvariants } from '../../../src/features/restore/plan/parts.ts';
+import { listConfiguredParts, listInvariants } from '../../../src/features/restore/plan/parts.ts';
 import { surveyParts } from '../../../src/features/restore/plan/survey-parts.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
@@ -71,7 +71,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
   test('and takes older sets instead of those that cannot be read, unless the whole vault cannot', async () => {
     const ctx = await loadTestContext({ cwd: folder, env: {}, clock: { now: () => new Date('2026-11-02T00:00:00Z') } });
     const vault = createFolderVault(join(folder, 'vault'));
-    const configured = configuredParts(ctx);
+    const configured = listConfiguredParts(ctx);
     const laws = listInvariants(configured);
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
     const prove = { vault, publicKeys, protocolNamed: getProtocol };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type OpenRegistry, openRegistry } from '../../../src/features/members/members.ts';
+import { type OpenRegistry, openRegistry } from '../../../src/features/members/registry.ts';
 import { createDeliveryRound } from '../../../src/features/serve/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Config } from '../../../src/config/schema.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { lookUpError } from '../../../src/features/backup/aws/error-docs.ts';
-import { executionsOf, executionsOfAll } from '../../../src/features/backup/deployment.ts';
+import { openAllExecutions, openNodeExecutions } from '../../../src/features/backup/open-executions.ts';
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -166,7 +166,7 @@ test('a node of a further group has a state machine of its own, and any of them 
     nodes: [node('here', '0a1b2c3d'), node('there', '1a1b2c3d')],
   });
   const started = async (name: string) => {
-    const executions = await executionsOf(config, name);
+    const executions = await openNodeExecutions(config, name);
     return executions.start(`x-${name}`, {}).then(
       (id) => id,
       (error: Error) => error.message,
@@ -175,8 +175,8 @@ test('a node of a further group has a state machine of its own, and any of them 
   expect(await started('here')).toContain(':execution:ledgerhold-toy-net_Backup:x-here');
   // The fake knows the first machine alone, and says so of the other.
   expect(await started('there')).toContain('ledgerhold-toy-net_Group2_Backup');
-  expect(await executionsOfAll(config, ['here', 'there'])).toHaveLength(2);
-  expect(await executionsOfAll(config, ['there'])).toHaveLength(1);
+  expect(await openAllExecutions(config, ['here', 'there'])).toHaveLength(2);
+  expect(await openAllExecutions(config, ['there'])).toHaveLength(1);
 });
 
 describe('status of a node that is deployed', () => {

@@ -57,7 +57,7 @@ describe('importDumps', () => {
       files,
       dumpedAt: '2026-11-22T07:00',
       observeCaptures: async () => ({
-        tell: (component, { kind }) => void (kind === 'ended' && observed.push(component)),
+        onEvent: (component, { kind }) => void (kind === 'ended' && observed.push(component)),
         close: async () => void observed.push('closed'),
       }),
     });

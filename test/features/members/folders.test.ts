@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { ownOf, recheckMissingDisks } from '../../../src/features/members/deliver-now.ts';
 import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
-import type { OpenRegistry } from '../../../src/features/members/members.ts';
+import { listLocalMembers, recheckMissingDisks } from '../../../src/features/members/local-delivery.ts';
+import type { OpenRegistry } from '../../../src/features/members/registry.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
@@ -39,7 +39,7 @@ test.each([true, false])(
   async (enabled) => {
     const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
     const { members } = await readMembers(registry.vault);
-    expect(await ownOf(registry, members)).toHaveLength(enabled ? 1 : 0);
+    expect(await listLocalMembers(registry, members)).toHaveLength(enabled ? 1 : 0);
   },
 );
 

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { parseRestoreMark } from '../../../src/core/restore/state.ts';
-import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply.ts';
-import { removeLeftDatabases } from '../../../src/features/restore/apply/left-databases.ts';
-import { namesNow } from '../../../src/features/restore/apply/names-now.ts';
+import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply-plan.ts';
+import { queryCurrentNames } from '../../../src/features/restore/apply/current-names.ts';
+import { dropLeftoverDatabases } from '../../../src/features/restore/apply/leftover-databases.ts';
 import { previewPlan } from '../../../src/features/restore/apply/preview.ts';
 import type { ApplyRequest } from '../../../src/features/restore/apply/targets/target.ts';
 import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
@@ -143,7 +143,7 @@ describeWithPostgres('restore apply', () => {
     expect(await commentOf('twice_app')).toBe('ours since 2020');
     await sql('twice_app', 'CREATE TABLE since_then (id int)');
     const set = await verifySingleSet('validator-1', 1, options);
-    expect([...(await namesNow(again(plan), set, options)).values()]).toEqual([
+    expect([...(await queryCurrentNames(again(plan), set, options)).values()]).toEqual([
       { beside: 'twice_app_validator-1-1', keptAs: 'twice_app_before_validator-1-1.2' },
       { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
     ]);
@@ -373,7 +373,7 @@ describeWithPostgres('restore apply', () => {
   });
 
   const remove = (database: string, { source, vault, environment }: ApplyOptions) =>
-    removeLeftDatabases('validator-1', [database], ['validator-app', 'participant'].map(source), {
+    dropLeftoverDatabases('validator-1', [database], ['validator-app', 'participant'].map(source), {
       environment,
       vault,
     });

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { applyPlan } from '../../../src/features/restore/apply/apply.ts';
+import { applyPlan } from '../../../src/features/restore/apply/apply-plan.ts';
 import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { soon } from '../../support/processes.ts';

@@ -36,10 +36,10 @@ nodes:
 `,
   );
   const ctx = await loadTestContext({ cwd, env: { RPC_PASSWORD: password } });
-  const command = getSetLedger('multichain').verbs!.find(({ name }) => name === 'sync-standby')!;
+  const command = getSetLedger('multichain').commands!.find(({ name }) => name === 'sync-standby')!;
   const result = await runLedgerCommand(ctx, { ledger: 'multichain', command, options: {} });
-  expect(result).toMatchObject({ code: 'IN_SYNC', nouns: { node: 'master' } });
-  assertMatchesSchema(SyncStandbyJson, result.nouns);
+  expect(result).toMatchObject({ code: 'IN_SYNC', data: { node: 'master' } });
+  assertMatchesSchema(SyncStandbyJson, result.data);
   await expect(runLedgerCommand(ctx, { ledger: 'splice', command, options: {} })).rejects.toMatchObject({
     name: 'UnknownNode',
   });

@@ -2,10 +2,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { isSetNode } from '../../../src/config/order.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import {
-  haveWriters,
-  oldClients,
-  refuseWriters,
-  unknownClients,
+  assertNoWriters,
+  describeUnknownClients,
+  hasWriters,
+  queryOldClients,
 } from '../../../src/features/restore/plan/old-clients.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -26,7 +26,7 @@ nodes:
   const none = async () => '';
   const secrets = { env: { DB: url }, readFile: none, secretsManager: none };
   const loaded = { configFile: 'ledgerhold.yaml', configText: text, config, path: (path: string) => path, secrets };
-  return oldClients(loaded, { node }, [['participant', { snapshot: { source: 'main' }, beside: 'new' }]]);
+  return queryOldClients(loaded, { node }, [['participant', { snapshot: { source: 'main' }, beside: 'new' }]]);
 }
 
 describeWithPostgres('the clients of an old instance in RDS', () => {
@@ -44,12 +44,12 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     const monitor = await connectTo(server.url('postgres', 'monitor'));
     const both = await clientsAt(url);
     expect(both).toMatchObject([{ clients: [{ mayWrite: true }, { mayWrite: false }] }]);
-    expect(() => refuseWriters(both)).toThrow(
+    expect(() => assertNoWriters(both)).toThrow(
       /^database postgres of the old main is in use by canton \([^,]+, [^,]+, [^,]+\)$/,
     );
     await admin.end();
     const one = await clientsAt(url);
-    expect([haveWriters(one), unknownClients(one)]).toEqual([false, []]);
+    expect([hasWriters(one), describeUnknownClients(one)]).toEqual([false, []]);
     await monitor.end();
   });
 
@@ -57,8 +57,8 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
     const gone = new URL(server.url('postgres'));
     gone.username = 'nobody';
     for (const found of [await clientsAt(gone.href), await clientsAt('', '{ rds: old }')]) {
-      expect(haveWriters(found)).toBe(false);
-      expect(unknownClients(found)).toEqual([
+      expect(hasWriters(found)).toBe(false);
+      expect(describeUnknownClients(found)).toEqual([
         expect.stringMatching(/^nobody can say who is connected to the old main: \w/),
       ]);
     }

@@ -1,8 +1,16 @@
 import { describe, expect, test } from '@jest/globals';
-import { roomFor, versionDoubts, type Wanted } from '../../../src/features/restore/apply/readiness.ts';
+import {
+  checkDiskSpace,
+  listVersionWarnings,
+  type PendingRestore,
+} from '../../../src/features/restore/apply/readiness.ts';
 
 /** A database of a set, as far as its disk space is concerned. */
-const wanted = (component: string, room: number, sizes: { dump: number; noted?: number; now?: number }): Wanted =>
+const wanted = (
+  component: string,
+  room: number,
+  sizes: { dump: number; noted?: number; now?: number },
+): PendingRestore =>
   ({
     destination: {
       component: { component, artifact: { plain: { size: sizes.dump } } },
@@ -11,15 +19,15 @@ const wanted = (component: string, room: number, sizes: { dump: number; noted?: 
     },
     beside: `${component}_n1-1`,
     receipt: { versions: {}, notes: sizes.noted === undefined ? {} : { bytes: String(sizes.noted) } },
-  }) as unknown as Wanted;
+  }) as unknown as PendingRestore;
 
 describe('the room on a server’s disk', () => {
   const both = (room: number) => [
     wanted('app', room, { dump: 60e6, noted: 70e6 }),
     wanted('participant', room, { dump: 40e6, noted: 50e6 }),
   ];
-  const found = async (all: readonly Wanted[]) => {
-    const each = await Promise.all(all.map((one) => roomFor(one, all)));
+  const found = async (all: readonly PendingRestore[]) => {
+    const each = await Promise.all(all.map((one) => checkDiskSpace(one, all)));
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
@@ -53,6 +61,7 @@ describe('the room on a server’s disk', () => {
 });
 
 test('a server that is older than the captured one is in doubt', () => {
-  expect(versionDoubts('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
-  for (const captured of ['15.18', '14.2', undefined]) expect(versionDoubts(captured, { version: 15 })).toEqual([]);
+  expect(listVersionWarnings('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
+  for (const captured of ['15.18', '14.2', undefined])
+    expect(listVersionWarnings(captured, { version: 15 })).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { keepRestore } from '../../../src/features/restore/plan/record.ts';
+import { tryRecordRestore } from '../../../src/features/restore/plan/record.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';
@@ -30,7 +30,7 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
     const [act, set, component = ''] = command.split(' ');
     const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;
     const databases = [{ component, database: component, keptAs: null }];
-    await keepRestore(ctx, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
+    await tryRecordRestore(ctx, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
   }
   const entries = await Array.fromAsync(readRestoresNewestFirst(vault, 'bank'));
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);

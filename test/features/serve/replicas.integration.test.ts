@@ -71,7 +71,11 @@ notify: { command: [tee, -a, notices] }
       expect(await notices()).toHaveLength(1);
     }
     expect(await ports.replicas?.()).toMatchObject([
-      { problems: [expect.stringMatching(/^only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/)] },
+      {
+        problems: [
+          expect.stringMatching(/^only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/),
+        ],
+      },
     ]);
 
     await rm(getSpoolFolder(folder, 'alice'), { recursive: true });

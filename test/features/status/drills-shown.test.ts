@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { formatNodeStatus } from '../../../src/cli/render/sets/status.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import { standingOf } from '../../../src/features/backup/standing.ts';
+import { readNodeBackupStatus } from '../../../src/features/backup/node-status.ts';
 import { toNodeStatusJson } from '../../../src/features/status/network/json.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -33,7 +33,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
   }
   const now = new Date(day(drills.length));
   const node = {
-    ...(await standingOf(vault, 'toy-1', now)),
+    ...(await readNodeBackupStatus(vault, 'toy-1', now)),
     everySeconds: 3600,
     enabled: true,
     overdue: false,

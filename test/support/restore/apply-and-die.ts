@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { applyPlan } from '../../../src/features/restore/apply/apply.ts';
+import { applyPlan } from '../../../src/features/restore/apply/apply-plan.ts';
 import { createAgeDecryption } from '../../../src/io/age.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';

@@ -7,8 +7,8 @@ import { Instant } from '../../../src/core/names.ts';
 import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import type { ApplyOptions } from '../../../src/features/restore/apply/apply.ts';
-import { serverName } from '../../../src/features/restore/apply/places.ts';
+import type { ApplyOptions } from '../../../src/features/restore/apply/apply-plan.ts';
+import { formatServerName } from '../../../src/features/restore/apply/destinations.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
@@ -74,7 +74,7 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol };
       const { manifest, proof } = await verifySingleSet('validator-1', 1, prove);
       const target = (component: string) => ({
-        server: serverName(source(component)),
+        server: formatServerName(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
       });
       const plan = planRestore({

@@ -3,8 +3,8 @@ import { parseConfig } from '../../../src/config/parse.ts';
 import { Slot } from '../../../src/core/names.ts';
 import type { Encryption } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { type LocalCapture, localCaptures } from '../../../src/features/backup/capture/captures.ts';
-import { capturesOf } from '../../../src/features/backup/captures.ts';
+import { createLocalCaptures, type LocalCapture } from '../../../src/features/backup/capture/captures.ts';
+import { createNodeCaptures } from '../../../src/features/backup/node-captures.ts';
 import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { buildRun, type PreparedNode, prepareNode } from '../../../src/features/shared/nodes.ts';
@@ -52,7 +52,7 @@ export async function loadedFrom({
 export async function capturesFrom(world: BackupWorld) {
   const { loaded, prepared: real } = await loadedFrom(world);
   const prepared = { ...real, protocol: world.protocol ?? real.protocol };
-  const captureOf = capturesOf(loaded, prepared, {
+  const captureOf = createNodeCaptures(loaded, prepared, {
     vault: world.vault,
     encryption: world.encryption,
     clock,
@@ -78,7 +78,7 @@ export async function backupInProcess(world: BackupWorld, slot: string): Promise
     clock,
     holderGone: isHolderDead,
     protocolNamed: (name: string) => world.protocol ?? getProtocol(name),
-    captures: localCaptures(captures, () => {}),
+    captures: createLocalCaptures(captures, () => {}),
   };
   const run = buildRun(loaded, prepared, Slot.parse(slot), 'manual');
   return createBackupRuntime(emitted('backup'), ports).backup(run, { executionId: createHolderId() });

@@ -16,10 +16,10 @@ const EXITS = {
 } as const;
 
 export function define(command: Command, act: HandlerFactory): void {
-  command.option('--member <id>', 'only this member; default: all that are backup targets').action(act(deliver));
+  command.option('--member <id>', 'only this member; default: all that are backup targets').action(act(runDeliver));
 }
 
-export async function deliver(cli: CliContext, request: DeliverRequest): Promise<CommandResult> {
+export async function runDeliver(cli: CliContext, request: DeliverRequest): Promise<CommandResult> {
   const result = await deliverToMembers(await loadContext(cli), request);
   const text = formatDelivery(result);
   return { exit: EXITS[result.status], code: result.status, data: toDeliverJson(result), schema: DeliverJson, text };

@@ -51,7 +51,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .option(...WITHOUT_FILES)
     .option('--again', 'register the same destination again: everything is delivered again, existing files stay')
     .option('--deliver', 'deliver all earlier and new files, if the check finds no error')
-    .action(act(membersAdd));
+    .action(act(runAdd));
   command
     .command('check')
     .description('test destinations: write a canary, and try to overwrite and delete it, which must be refused')
@@ -82,7 +82,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .command('resume')
     .description('check the destination, then deliver all missing and new files')
     .argument(...ID)
-    .action(act(membersResume));
+    .action(act(runResume));
   command
     .command('remove')
     .description('remove a member: it keeps its files, and receives no more')
@@ -113,7 +113,7 @@ async function runList(cli: CliContext): Promise<CommandResult> {
   return { exit, code: list.status, data: json.toMemberListJson(list), schema: json.MemberListJson, text };
 }
 
-export const membersAdd = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
+export const runAdd = async (cli: CliContext, flags: AddFlags, [member = '']: Args): Promise<CommandResult> =>
   toCommandResult(cli, await addMember(await loadContext(cli), { ...flags, member }));
 
 async function runCheck(cli: CliContext, _: object, [member]: Args): Promise<CommandResult> {
@@ -139,7 +139,7 @@ async function runSuspend(cli: CliContext, { reason }: { reason?: string }, [mem
   return toCommandResult(cli, await suspendMember(await loadContext(cli), { member, reason }));
 }
 
-export const membersResume = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
+export const runResume = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>
   toCommandResult(cli, await resumeMember(await loadContext(cli), { member }));
 
 const runRemove = async (cli: CliContext, _: object, [member = '']: Args): Promise<CommandResult> =>

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { checkRestore } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { TOLERANCE_OPTION, toleranceOf } from '../../../features/restore/plan/tolerance.ts';
+import { parseTolerance, TOLERANCE_OPTION } from '../../../features/restore/plan/tolerance.ts';
 import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -35,7 +35,7 @@ async function runRestoreCheck(
   { wait, tolerance }: CheckFlags,
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
-  const toleranceSeconds = toleranceOf(tolerance);
+  const toleranceSeconds = parseTolerance(tolerance);
   const plan = await readCheckablePlan(cli.cwd, file);
   const result = await checkRestore(await loadContext(cli), { plan, file, wait, toleranceSeconds });
   return {

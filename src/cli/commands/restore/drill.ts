@@ -3,8 +3,7 @@ import { ConfigMissing } from '../../../config/missing.ts';
 import type { DrillResult } from '../../../features/restore/drill/drill-set.ts';
 import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts';
 import { type DrillRequest, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
-import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
-import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { createBaseContext, loadVaultContext } from '../../context.ts';
@@ -13,6 +12,7 @@ import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.
 import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
 import { KIND_EXIT_CODES } from '../../status-codes.ts';
+import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
 
 interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onBytes'> {}
 
@@ -36,14 +36,14 @@ export function define(command: Command, act: HandlerFactory): void {
     .addOption(CLIENT_OPTION)
     .option(...GENESIS_OPTION)
     .option(...BINARY_OPTION)
-    .action(act<DrillFlags>(drillVerb));
+    .action(act<DrillFlags>(runDrillCommand));
 }
 
 const EXIT_CODES: Readonly<Record<DrillResult['outcome'], ExitCode>> = { passed: 0, failed: 1, unknown: 3 };
 
-export async function drillVerb(cli: CliContext, flags: DrillFlags): Promise<CommandResult> {
+export async function runDrillCommand(cli: CliContext, flags: DrillFlags): Promise<CommandResult> {
   // Wrong flags are reported before a missing config.
-  refuseMixed(flags.node, flags.set);
+  assertSetBelongsToNode(flags.node, flags.set);
   const ctx = await loadVaultContext(cli, flags).catch(async (error: unknown) => {
     if (error instanceof ConfigMissing && flags.dir !== undefined)
       await resolveDrillFolder(createBaseContext(cli), flags.dir);

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { planFailover } from '../../../features/restore/failover.ts';
+import { createStatement } from '../../../features/restore/fence-statement.ts';
 import { FailoverJson, toFailoverJson } from '../../../features/restore/plan/failover/json.ts';
-import { createStatement } from '../../../features/restore/fence-statement.ts'; import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatFailover } from '../../render/restore/failover.ts';
+import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
 interface FailoverFlags extends FenceFlags {
   readonly lost?: readonly string[];
@@ -37,7 +38,12 @@ async function runRestoreFailover(cli: CliContext, flags: FailoverFlags): Promis
     throw new UsageError('--node and --only do not go with a failover', 'Name nodes or databases with --lost.');
   }
   const ctx = await loadContext(cli);
-  const fenced = toFenceConfirmation(flags); const result = await planFailover(ctx, { lost: flags.lost, out: flags.out, statement: fenced && createStatement(ctx, fenced) });
+  const fenced = toFenceConfirmation(flags);
+  const result = await planFailover(ctx, {
+    lost: flags.lost,
+    out: flags.out,
+    statement: fenced && createStatement(ctx, fenced),
+  });
   return {
     ...OUTCOMES[result.status],
     data: toFailoverJson(result),

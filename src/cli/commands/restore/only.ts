@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { ExtractJson, extractComponent } from '../../../features/restore/extract.ts';
-import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
-import { BINARY_OPTION, GENESIS_OPTION } from './client-options.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { renderExtracted } from '../../render/restore/only.ts';
+import { BINARY_OPTION, GENESIS_OPTION } from './client-options.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
 interface OnlyFlags extends VaultAccess, FenceFlags {
@@ -43,7 +43,7 @@ export function defineOnly(command: Command, act: HandlerFactory): void {
 
 async function runOnly(cli: CliContext, flags: OnlyFlags): Promise<CommandResult> {
   const { only: component, to, set, node, identity, lookOnly = false } = flags;
-  refuseMixed(node, set);
+  assertSetBelongsToNode(node, set);
   if (component === undefined || to === undefined) {
     throw new UsageError('restore needs --only and --to, or plan, or apply', 'See `ledgerhold restore --help`.');
   }

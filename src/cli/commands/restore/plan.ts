@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
-import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import { RestorePlanJson, toRestorePlanJson } from '../../../features/restore/plan/json.ts';
 import type { RestorePlanRequest } from '../../../features/restore/plan/request.ts';
 import { planRestore } from '../../../features/restore/plan.ts';
@@ -57,7 +57,7 @@ export async function runRestorePlan(
   cli: CliContext,
   { vault, publicKey, ...request }: PlanFlags,
 ): Promise<CommandResult> {
-  refuseMixed(request.node, request.set);
+  assertSetBelongsToNode(request.node, request.set);
   if (request.apart !== undefined && request.at === undefined) {
     throw new UsageError(
       '--apart needs --at, which restores by transaction logs: sets have their own times',

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { RemoveJson, removeLeftovers } from '../../../features/restore/remove.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { renderRemoved } from '../../render/restore/left-databases.ts';
+import { renderRemoved } from '../../render/restore/leftover-databases.ts';
 
 export function defineRemove(command: Command, act: HandlerFactory): void {
   command

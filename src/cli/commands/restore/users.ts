@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import {
   RestoredUsersJson,
   type RestoreUsersRequest,
@@ -21,7 +21,7 @@ export function defineUsers(command: Command, act: HandlerFactory): void {
 }
 
 async function runUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
-  refuseMixed(flags.node, flags.set);
+  assertSetBelongsToNode(flags.node, flags.set);
   const result = await restoreUsers(await loadContext(cli, flags), flags);
   const exit = result.status === 'USERS_MISSING' ? 4 : 0;
   const text = formatRestoredUsers(result, cli.clock.now());

@@ -8,7 +8,7 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts
 import { loadContext } from '../../context.ts';
 import type { ExitCode } from '../../exit-codes.ts';
 import { formatNodeBackup } from '../../render/sets/backup.ts';
-import { captureProgress } from '../../render/sets/capture-progress.ts';
+import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 
 interface Options {
   readonly node?: string;
@@ -47,7 +47,7 @@ export async function backup(
     node: options.node,
     slot: options.slot === undefined ? undefined : parseSlot(options.slot, ctx.config.timeZone),
     reason: options.reason,
-    observeCaptures: async (components) => captureProgress(await cli.progress(components)),
+    observeCaptures: async (components) => createCaptureProgress(await cli.progress(components)),
     ...overrides,
   });
   return {

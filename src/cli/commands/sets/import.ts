@@ -5,7 +5,7 @@ import { SetBackupJson, toSetBackupJson } from '../../../features/backup/sets/js
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatSetBackup } from '../../render/sets/backup.ts';
-import { captureProgress } from '../../render/sets/capture-progress.ts';
+import { createCaptureProgress } from '../../render/sets/capture-progress.ts';
 import { BACKUP_EXITS } from './backup.ts';
 
 interface Options {
@@ -26,7 +26,7 @@ async function runImport(cli: CliContext, options: Options, args: readonly strin
     node: options.node,
     files: args.map(parseDumpArgument),
     dumpedAt: options.dumpedAt,
-    observeCaptures: async (components) => captureProgress(await cli.progress(components)),
+    observeCaptures: async (components) => createCaptureProgress(await cli.progress(components)),
   });
   return {
     exit: BACKUP_EXITS[result.status],

@@ -14,10 +14,10 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
     .option('--prices <file>', 'JSON file with prices in US dollars, which override the built-in ones')
-    .action(act<Options>((cli, options) => plan(cli, options)));
+    .action(act<Options>((cli, options) => runPlan(cli, options)));
 }
 
-export async function plan(
+export async function runPlan(
   cli: CliContext,
   options: Options,
   overrides: Pick<BackupPlanRequest, 'dumper'> = {},

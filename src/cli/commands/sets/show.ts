@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { refuseMixed } from '../../../features/restore/plan/choose-set.ts';
+import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { readSetDetails } from '../../../features/status/sets/details.ts';
 import { SetDetailsJson, toSetDetailsJson } from '../../../features/status/sets/json.ts';
@@ -23,7 +23,7 @@ export function define(command: Command, act: HandlerFactory): void {
 }
 
 async function runShow(cli: CliContext, options: Options, [set = 'latest']: readonly string[]): Promise<CommandResult> {
-  refuseMixed(options.node, set);
+  assertSetBelongsToNode(options.node, set);
   const details = await readSetDetails(await loadVaultContext(cli, options), { set, node: options.node });
   return {
     exit: getSignatureExitCode(details.signature),

@@ -2,7 +2,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
-import { unreadableText } from './members.ts';
+import { formatUnreadableMember } from './members.ts';
 
 const OUTCOME_LABELS: Readonly<Record<DeliveryEnd['outcome'], string>> = {
   whole: 'has all of its files',
@@ -29,7 +29,7 @@ export function formatDelivery(result: DeliverResult): string[] {
     ...ends.flatMap(({ member, fault }) =>
       fault === undefined ? [] : [`${member}: ${fault.name}: ${fault.message}`, `  ${fault.remedy}`],
     ),
-    ...unreadable.flatMap(unreadableText),
+    ...unreadable.flatMap(formatUnreadableMember),
     ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${remedy}`]),
     ...started,
   ];

@@ -24,7 +24,7 @@ export {
 
 export const formatMemberList = (list: MemberList, now: Date): string[] => [
   ...list.members.flatMap(({ status, isDisabled }) => [...formatMemberStatus(status, now, isDisabled), '']),
-  ...list.unreadable.flatMap((each) => [...unreadableText(each), '']),
+  ...list.unreadable.flatMap((each) => [...formatUnreadableMember(each), '']),
   ...list.warnings,
   ...list.unregistered.map((id) => `${id}  in the configuration, but not registered: \`ledgerhold members add ${id}\``),
   `${formatCount(list.members.length, 'member')} in ${list.vault}`,
@@ -87,7 +87,7 @@ function buildFaultRows({ member, state, check, fault, retry }: Member): string[
 }
 
 /** A member for `status`, without its destination. */
-export const memberBrief = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
+export const formatMemberBrief = (status: MemberStatus, now: Date, isDisabled: boolean): string[] => [
   formatHeading(status.member, isDisabled),
   ...formatRows([...buildFaultRows(status.member), buildDeliveredRow(status, now), ...buildLagRows(status, now)]),
 ];
@@ -132,7 +132,7 @@ function buildReadBackRows({ readBack }: MemberStatus, now: Date): string[][] {
   return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${formatAge(at, now)}${found}${left}`]];
 }
 
-export const unreadableText = ({ id, fault }: UnreadableMember): string[] => [
+export const formatUnreadableMember = ({ id, fault }: UnreadableMember): string[] => [
   `${id}  unreadable`,
   ...formatTable([
     [`  ${fault.name}`, fault.message],

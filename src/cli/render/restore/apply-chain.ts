@@ -2,7 +2,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { ChainPreviewed, ChainRestored } from '../../../features/restore/apply/targets/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { commands, list } from './steps.ts';
+import { formatCommands, formatList } from './steps.ts';
 
 export const renderChainPreview = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [
   `The history of ${plan.node} is valid up to ${plan.set}, and its client is installed. Nothing was changed.`,
@@ -28,21 +28,21 @@ export function renderRestoredChain(result: ChainRestored): string[] {
       ...result.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
     ...renderSurvivors(result.survivors),
-    ...list('Still missing; get it from another place:', plan.notInFiles),
-    ...list('And then:', result.after),
+    ...formatList('Still missing; get it from another place:', plan.notInFiles),
+    ...formatList('And then:', result.after),
     ...renderStart(result.start),
   ];
 }
 
 export function renderSurvivors(survivors: readonly Survivor[]): string[] {
   const lines = survivors.map(({ text }) => text);
-  return list(
+  return formatList(
     'Other nodes and copies:',
     lines.length > 0 ? lines : ['none was compared: any of them may have newer blocks'],
   );
 }
 
 export const renderStart = (start: ChainRestorePlan['start']): string[] => [
-  ...commands('If the network still makes blocks:', start?.join ?? []),
-  ...commands('If the network stands still or is lost:', start?.network ?? []),
+  ...formatCommands('If the network still makes blocks:', start?.join ?? []),
+  ...formatCommands('If the network stands still or is lost:', start?.network ?? []),
 ];

@@ -1,8 +1,8 @@
 import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
 import type { NodePreviewed, NodeRestored } from '../../../features/restore/apply/targets/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { renderPreviewTitle } from './apply.ts';
-import { commands, list } from './steps.ts';
+import { renderPreviewTitle } from './apply-databases.ts';
+import { formatCommands, formatList } from './steps.ts';
 
 const FENCE_TITLES: Readonly<Record<FenceEvidence['state'], string>> = {
   fenced: 'The old node cannot act with its keys any more:',
@@ -15,7 +15,7 @@ export const renderNodePreview = ({ plan, fence }: NodePreviewed): string[] => [
   ...plan.components.flatMap(({ component, target }) =>
     target.kind === 'node' ? [`  ${component}: to be put into the node that runs at ${target.at}`] : [],
   ),
-  ...list(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
+  ...formatList(FENCE_TITLES[fence.state], [...fence.seen, ...fence.missing]),
 ];
 
 export const renderRestoredNode = ({ status, plan, components, fence, statement }: NodeRestored): string[] => [
@@ -24,10 +24,10 @@ export const renderRestoredNode = ({ status, plan, components, fence, statement 
     `  ${component}, into the node at ${at}:`,
     ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
   ]),
-  ...list('Only the new node may send:', [
+  ...formatList('Only the new node may send:', [
     ...fence.seen,
     ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ]),
-  ...list('And afterwards:', plan.after),
-  ...commands('Then:', plan.deployment.start),
+  ...formatList('And afterwards:', plan.after),
+  ...formatCommands('Then:', plan.deployment.start),
 ];

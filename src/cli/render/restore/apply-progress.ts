@@ -1,4 +1,4 @@
-import type { RestoreStep } from '../../../features/restore/apply/apply.ts';
+import type { RestoreStep } from '../../../features/restore/apply/apply-plan.ts';
 import type { RestoreProgress } from '../../../features/restore/apply/targets/target.ts';
 import type { CliContext } from '../../command.ts';
 

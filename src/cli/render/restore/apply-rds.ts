@@ -1,9 +1,9 @@
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { CopyStep } from '../../../core/restore/rds.ts';
 import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/apply/targets/results.ts';
-import { unknownClients } from '../../../features/restore/plan/old-clients.ts';
-import { renderDatabasesPreview, renderRestoredDatabases, undoneText } from './apply.ts';
-import { commands, list } from './steps.ts';
+import { describeUnknownClients } from '../../../features/restore/plan/old-clients.ts';
+import { renderDatabasesPreview, renderRestoredDatabases, renderUndoneDatabases } from './apply-databases.ts';
+import { formatCommands, formatList } from './steps.ts';
 
 const STEP_TEXTS: Readonly<Record<CopyStep['next'], string>> = {
   restore: 'will be created',
@@ -20,7 +20,7 @@ export const renderRdsPreview = ({ plan, copies, old, databases }: RdsPreviewed)
     : 'The transaction logs reach the planned times. Nothing was changed.',
   ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STEP_TEXTS[step.next]}`),
   ...old.flatMap(({ instance, clients }) => clients.map(({ text }) => `  the old ${instance} is in use by ${text}`)),
-  ...unknownClients(old).map((line) => `  ${line}`),
+  ...describeUnknownClients(old).map((line) => `  ${line}`),
   ...(databases.length === 0 ? [] : renderDatabasesPreview({ plan, databases })),
 ];
 
@@ -48,7 +48,7 @@ export function renderRestoredRds(result: RdsRestored): string[] {
   return [
     `${node} is restored ${to === undefined ? `from ${set}` : `to ${to}`}, beside the old instances, which have not changed.`,
     ...checkLines,
-    ...list(
+    ...formatList(
       'Switch the node to these endpoints, and name their databases in the config:',
       copies.map(({ component, identifier, old, endpoint: { host, port } }) => {
         return `${component}: ${host}:${port} (${identifier}, in place of ${old})`;
@@ -56,10 +56,10 @@ export function renderRestoredRds(result: RdsRestored): string[] {
     ),
     isRecorded ? 'Backups of the old ones are refused.' : 'Nothing refuses backups of the old ones: keep them stopped.',
     ...DEPLOY_LINES[result.deploy],
-    ...list('Settings that did not come back:', result.dropped),
-    ...list('It loses:', loses),
+    ...formatList('Settings that did not come back:', result.dropped),
+    ...formatList('It loses:', loses),
     ...(partOf === undefined
-      ? [...commands('Then start it:', deployment.start), ...list('And afterwards:', after)]
+      ? [...formatCommands('Then start it:', deployment.start), ...formatList('And afterwards:', after)]
       : ['', `Do not start it yet. First restore the other nodes of ${partOf}, and run its \`restore check\`.`]),
     ...(isRecorded ? ['', 'To go back to the old instances, stop the node and run:', `  ${undoCommand}`] : []),
     ...(databases.length === 0 ? [] : renderRestoredDatabases({ status, plan, databases, removeCommand })),
@@ -68,12 +68,12 @@ export function renderRestoredRds(result: RdsRestored): string[] {
 
 export const renderUndoneRds = ({ plan, copies, databases, isDeployed }: RdsUndone): string[] => [
   `The restore of ${plan.node} is undone. Nothing in RDS has changed.`,
-  ...list(
+  ...formatList(
     'Switch the node back to these, and name them in the config:',
     copies.map(({ component, identifier, old }) => `${component}: ${old}, in place of ${identifier}`),
   ),
   `Backups of the restored ones are refused; delete them when you no longer need them.${isDeployed ? ` ${DEPLOY}` : ''}`,
-  ...(databases.length === 0 ? [] : undoneText(plan, databases, [])),
+  ...(databases.length === 0 ? [] : renderUndoneDatabases(plan, databases, [])),
   ...(plan.partOf === undefined
     ? []
     : [`Undo every other restore of ${plan.partOf} before you start it, or the network forks.`]),

@@ -1,7 +1,12 @@
 import type { ApplyResult } from '../../../features/restore/apply/targets/results.ts';
 import { describeVolumeDatabase } from '../../../features/restore/apply/volumes.ts';
-import { renderDatabasesPreview, renderPreviewTitle, renderRestoredDatabases, undoneText } from './apply.ts';
 import { renderChainPreview, renderRestoredChain } from './apply-chain.ts';
+import {
+  renderDatabasesPreview,
+  renderPreviewTitle,
+  renderRestoredDatabases,
+  renderUndoneDatabases,
+} from './apply-databases.ts';
 import { renderNodePreview, renderRestoredNode } from './apply-node.ts';
 import { renderRdsPreview, renderRestoredRds, renderUndoneRds } from './apply-rds.ts';
 
@@ -12,7 +17,7 @@ export function renderApplyResult(result: ApplyResult): string[] {
     case 'databases-restored':
       return renderRestoredDatabases(result);
     case 'databases-undone':
-      return undoneText(result.plan, result.databases, result.forks);
+      return renderUndoneDatabases(result.plan, result.databases, result.forks);
     case 'rds-previewed':
       return renderRdsPreview(result);
     case 'rds-restored':

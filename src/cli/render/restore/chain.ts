@@ -2,7 +2,7 @@ import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore
 import type { PrivateState, RestoredChain } from '../../../features/restore/apply/chain/restore.ts';
 import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
 import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
-import { commands, list } from './steps.ts';
+import { formatCommands, formatList } from './steps.ts';
 
 /** The maximum number of commands shown. The plan file has all of them. */
 const MAX_STEPS = 12;
@@ -23,18 +23,18 @@ export function formatChainPlan({ plan, file, genesis, now, apply }: ChainPlanRe
       ...accepted.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
     ...renderSurvivors(plan.survivors ?? []),
-    ...list(
+    ...formatList(
       'Do not restore yet; `restore apply` refuses this plan, unless --accept names the hazard:',
       (plan.conflicts ?? []).map(({ hazard, why, remedy }) => `${hazard}: ${why}. ${remedy}`),
     ),
-    ...list('Not in the files; get it from another place:', plan.notInFiles),
-    ...list('Beware:', plan.hazards),
+    ...formatList('Not in the files; get it from another place:', plan.notInFiles),
+    ...formatList('Beware:', plan.hazards),
     '',
     'If the client is installed:',
     `  ${apply}`,
-    ...commands('By hand:', steps.slice(0, MAX_STEPS)),
+    ...formatCommands('By hand:', steps.slice(0, MAX_STEPS)),
     ...(more > 0 ? [`  … and ${more} more: \`steps\` in ${file} has them all`] : []),
-    ...list('And afterwards:', plan.after),
+    ...formatList('And afterwards:', plan.after),
     ...renderStart(plan.start),
     '',
     `Written to ${file}. Nothing has been changed.`,
@@ -76,21 +76,21 @@ export function chainAppliedText(node: string, applied: ChainApplied): string[] 
       ...applied.conflicts.map(({ hazard, why }) => ['  accepted', `${hazard}: ${why}`]),
     ]),
     ...renderSurvivors(applied.survivors),
-    ...list('Still missing; get it from another place:', applied.notInFiles),
-    ...list('And then:', applied.after),
+    ...formatList('Still missing; get it from another place:', applied.notInFiles),
+    ...formatList('And then:', applied.after),
     ...renderStart(applied.start),
   ];
 }
 
 function renderSurvivors(survivors: readonly Survivor[]): string[] {
   const lines = survivors.map(({ text }) => text);
-  return list(
+  return formatList(
     'Other nodes and copies:',
     lines.length > 0 ? lines : ['none was compared: any of them may have newer blocks'],
   );
 }
 
 const renderStart = (start: ChainRestorePlan['start']): string[] => [
-  ...commands('If the network still makes blocks:', start?.join ?? []),
-  ...commands('If the network stands still or is lost:', start?.network ?? []),
+  ...formatCommands('If the network still makes blocks:', start?.join ?? []),
+  ...formatCommands('If the network stands still or is lost:', start?.network ?? []),
 ];

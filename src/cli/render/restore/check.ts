@@ -3,7 +3,7 @@ import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import type { RestoreCheckResult } from '../../../features/restore/check.ts';
 import { describeMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/plan/runbooks/wording.ts';
 import { AFTER_FAILOVER } from './failover.ts';
-import { list } from './steps.ts';
+import { formatList } from './steps.ts';
 
 export function formatRestoreCheck({ status, comparison, failover }: RestoreCheckResult): string[] {
   const { forks, open, compared, outside, waits } = comparison;
@@ -16,19 +16,19 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
     verdicts[status],
     ...forks.map((each) => `  - ${each}`),
     ...open.map((each) => `  - ${each}`),
-    ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers({ outside })),
+    ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers({ outside })),
     ...(waits.length === 0 ? [] : ['', 'To wait for:']),
     ...waits.flatMap(({ node, component, text, progress }) => [
       `  - ${node}/${component}: ${text}`,
-      ...progress.map((each) => `    ${progressText(each)}`),
+      ...progress.map((each) => `    ${formatWaitProgress(each)}`),
     ]),
-    ...list('Do not start these before they are restored from a set:', failover?.ahead ?? []),
-    ...list(AFTER_FAILOVER, failover?.after ?? []),
+    ...formatList('Do not start these before they are restored from a set:', failover?.ahead ?? []),
+    ...formatList(AFTER_FAILOVER, failover?.after ?? []),
   ];
 }
 
 /** Formats how far a source is from the time that it must pass. */
-export function progressText({ source, reached, needed, isOver }: WaitProgress): string {
+export function formatWaitProgress({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has shown no time`;
   const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;
   return `${isOver ? 'done' : 'not yet'}: ${source} is at ${times}`;

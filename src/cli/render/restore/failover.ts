@@ -8,7 +8,7 @@ import {
   OUTSIDE_MEMBERS_TITLE,
 } from '../../../features/restore/plan/runbooks/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import { commands, list } from './steps.ts';
+import { formatCommands, formatList } from './steps.ts';
 
 export function formatFailover({ plan, assessment, file, check, repair }: FailoverResult): string[] {
   const { forks, open, compared } = assessment;
@@ -17,11 +17,11 @@ export function formatFailover({ plan, assessment, file, check, repair }: Failov
     ...formatTable(
       plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, formatPosition(reading), describeOldServer(gone)]),
     ),
-    ...list(
+    ...formatList(
       'The network would fork:',
       forks.map(({ text }) => text),
     ),
-    ...list(
+    ...formatList(
       'Not ready:',
       open.map(({ id, text, remedy }) => `${id}: ${text}. ${remedy}`),
     ),
@@ -34,9 +34,12 @@ export function formatFailover({ plan, assessment, file, check, repair }: Failov
     '',
     'Promote nothing yet. If the old servers can come back with their data, nothing is lost: wait for them.',
     'If another standby has more of what is missing, name it in the config, and run this again.',
-    ...commands('If neither is possible, promote only these, and write their addresses into the config:', plan.promote),
+    ...formatCommands(
+      'If neither is possible, promote only these, and write their addresses into the config:',
+      plan.promote,
+    ),
     ...formatCheckStep(check),
-    ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
+    ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
     '',
     'Then restore what is ahead from a set that fits:',
     `  ${repair}`,
@@ -54,29 +57,29 @@ export const AFTER_FAILOVER = 'An asynchronous standby may lack the last commits
 
 /** The last steps: the waits, and what the lost commits mean for applications and users. */
 const formatDuties = ({ waits = [], after = [] }: FailoverPlan, check: string | undefined): string[] => [
-  ...list(
+  ...formatList(
     'Keep applications from submitting, or a command can be accepted twice, because its deduplication may be lost:',
     waits.map(describeWait),
   ),
   ...(waits.length === 0 || check === undefined
     ? []
     : ['This command exits when both waits are over:', `  ${check} --wait`]),
-  ...list(AFTER_FAILOVER, after),
+  ...formatList(AFTER_FAILOVER, after),
 ];
 
 const formatSteps = (plan: FailoverPlan, compared: number, check: string | undefined): string[] => [
   '',
   `No component would be ahead of what it reads from (${compared} compared).`,
-  ...list(
+  ...formatList(
     'First, make sure that these are off, and stay off:',
     plan.moves.map(({ id, from }) => `${id}: ${from}`),
   ),
-  ...commands('Then promote, in this order:', plan.promote),
+  ...formatCommands('Then promote, in this order:', plan.promote),
   ...formatCheckStep(check),
-  ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
-  ...commands('Then start, in this order:', plan.start),
+  ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
+  ...formatCommands('Then start, in this order:', plan.start),
   ...formatDuties(plan, check),
-  ...list('And afterwards:', [
+  ...formatList('And afterwards:', [
     'Write the new addresses into the config, and run `ledgerhold backup` for each node that has moved.',
     'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
   ]),

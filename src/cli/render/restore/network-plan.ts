@@ -15,7 +15,7 @@ import {
   SERVER_TROUBLESHOOTING,
 } from '../../../features/restore/plan/runbooks/wording.ts';
 import { formatAge, formatTable } from '../../../features/shared/format.ts';
-import { commands, formatPreflight, list } from './steps.ts';
+import { formatCommands, formatList, formatPreflight } from './steps.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
 
@@ -29,18 +29,18 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
     `The network ${network} has lost ${lost.join(', ')}`,
     ...formatTable(parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
     ...formatRejected(parts),
-    ...list(
+    ...formatList(
       'No set fits for these. What remains:',
       repairs.map(({ how, ...part }) => `${formatPartId(part)}: ${how}`),
     ),
     ...(folder === null
       ? ['', 'Nothing was written. To restore the others all the same, add --with-repairs.']
       : [
-          ...list(OTHER_NODES_TITLE, describeOtherNodes(plan)),
-          ...commands('First, stop the nodes that go back:', stop),
+          ...formatList(OTHER_NODES_TITLE, describeOtherNodes(plan)),
+          ...formatCommands('First, stop the nodes that go back:', stop),
           ...formatPreflight(foreseen, 'before'),
           ...(approvals.length === 0 ? [] : ['', `${APPROVAL_TITLE}:`, ...approvals.map((run) => `  ${run}`)]),
-          ...commands('Then restore each server into a new folder:', servers?.restore ?? []),
+          ...formatCommands('Then restore each server into a new folder:', servers?.restore ?? []),
           ...(restores.length === 0
             ? []
             : ['', `Then restore${servers === undefined ? '' : ' the others'}, one after the other:`]),
@@ -52,13 +52,13 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
           '',
           'Before you start anything, compare all positions:',
           `  ${check}`,
-          ...list(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
-          ...commands('Then let the servers archive again:', servers?.archive ?? []),
-          ...commands('Then start them, in this order:', start),
-          ...commands('When they run, make new base backups:', servers?.backup ?? []),
-          ...list('And afterwards:', describeFollowUps(plan)),
+          ...formatList(`${OUTSIDE_MEMBERS_TITLE}:`, describeMembers(plan)),
+          ...formatCommands('Then let the servers archive again:', servers?.archive ?? []),
+          ...formatCommands('Then start them, in this order:', start),
+          ...formatCommands('When they run, make new base backups:', servers?.backup ?? []),
+          ...formatList('And afterwards:', describeFollowUps(plan)),
           ...(waits.length === 0 ? [] : ['`restore check` shows how far these waits are.']),
-          ...list('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
+          ...formatList('If something goes wrong:', servers === undefined ? [] : SERVER_TROUBLESHOOTING),
           '',
           `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
         ]),
@@ -68,11 +68,11 @@ export function formatNetworkPlan(plan: NetworkPlan, folder: string | null, now:
 export const formatServersPlan = ({ plan, folder }: NetworkPlanResult): string[] => [
   `Restore of ${plan.network} by the logs that pgBackRest has archived`,
   ...formatTable(plan.parts.map((part) => [`  ${formatPartId(part)}`, describeChoice(part)])),
-  ...list('This is lost:', plan.loses),
-  ...list('Before you begin:', plan.cautions.map(describeCaution)),
-  ...listServerSteps(plan).flatMap(([title, steps], index) => commands(`${index + 1}. ${title}:`, steps)),
-  ...list('And afterwards:', plan.waits.map(describeWait)),
-  ...list('If something goes wrong:', SERVER_TROUBLESHOOTING),
+  ...formatList('This is lost:', plan.loses),
+  ...formatList('Before you begin:', plan.cautions.map(describeCaution)),
+  ...listServerSteps(plan).flatMap(([title, steps], index) => formatCommands(`${index + 1}. ${title}:`, steps)),
+  ...formatList('And afterwards:', plan.waits.map(describeWait)),
+  ...formatList('If something goes wrong:', SERVER_TROUBLESHOOTING),
   '',
   `Written to ${folder}, with a runbook.md that has all of it. Nothing has been changed.`,
 ];
@@ -93,5 +93,5 @@ function formatRejected(parts: readonly PlannedPart[]): string[] {
     const more = reasons.length - MAX_REASONS;
     return more > 0 ? [...reasons.slice(0, MAX_REASONS), `${formatPartId(part)}: ${more} more, in the plan`] : reasons;
   });
-  return list('Not chosen:', lines);
+  return formatList('Not chosen:', lines);
 }

@@ -10,7 +10,7 @@ import {
 } from '../../../features/restore/plan/runbooks/wording.ts';
 import { formatAge, formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import { commands, formatPreflight, list } from './steps.ts';
+import { formatCommands, formatList, formatPreflight } from './steps.ts';
 
 /** Does the set hold dumps or snapshots? */
 const hasDatabases = ({ components }: RestorePlan): boolean =>
@@ -53,16 +53,16 @@ export function formatNodePlan(result: NodePlanResult): string[] {
       `  - ${component}: ${describeTarget(target, names.get(component))}`,
       ...notes.map((note) => `    ${note}`),
     ]),
-    ...list('Comes back by itself:', returns),
-    ...list('It loses:', loses),
-    ...list(formatForkWarning(plan), misfits),
-    ...list(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
+    ...formatList('Comes back by itself:', returns),
+    ...formatList('It loses:', loses),
+    ...formatList(formatForkWarning(plan), misfits),
+    ...formatList(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
     ...formatPreflight(plan.foreseen ?? [], 'after'),
     ...formatPreflight(plan.foreseen ?? [], 'before'),
-    ...commands(titles.before, deployment.stop),
+    ...formatCommands(titles.before, deployment.stop),
     ...(applies ? [...formatApproval(approve), '', titles.apply, `  ${apply}`] : formatManualSteps(plan)),
-    ...commands(titles.after, deployment.start),
-    ...list('And afterwards:', after),
+    ...formatCommands(titles.after, deployment.start),
+    ...formatList('And afterwards:', after),
     '',
     `Written to ${file}. Nothing has been changed.`,
     ...(applies ? [`${titles.preview}, now or later: ${preview}`] : []),

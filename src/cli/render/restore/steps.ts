@@ -2,11 +2,11 @@ import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { PREFLIGHT_TITLES } from '../../../features/restore/plan/runbooks/wording.ts';
 
-export const list = (title: string, lines: readonly string[]): string[] =>
+export const formatList = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
 
 /** Commands to paste, each below its purpose. A step without a command is one line. */
-export const commands = (title: string, steps: readonly Command[]): string[] =>
+export const formatCommands = (title: string, steps: readonly Command[]): string[] =>
   steps.length === 0
     ? []
     : [
@@ -23,7 +23,7 @@ export const commands = (title: string, steps: readonly Command[]): string[] =>
 const formatComment = (text: string): string => `# ${text.replaceAll(';', ',').replaceAll(/[`'"$&|<>()\\]/g, '')}`;
 
 export const formatPreflight = (foreseen: NonNullable<NetworkPlan['foreseen']>, when: 'before' | 'after'): string[] =>
-  commands(
+  formatCommands(
     PREFLIGHT_TITLES[when],
     foreseen
       .filter((each) => each.when === when)

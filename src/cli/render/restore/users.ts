@@ -1,7 +1,7 @@
 import type { RestoredUsers } from '../../../features/restore/users.ts';
 import { formatAge } from '../../../features/shared/format.ts';
 import { formatCreatableLines } from '../../../protocols/canton-users/compare.ts';
-import { list } from './steps.ts';
+import { formatList } from './steps.ts';
 
 export function formatRestoredUsers(result: RestoredUsers, now: Date): string[] {
   const { missing, created, failed, byHand, differs, dryRun } = result;
@@ -21,5 +21,5 @@ const MAX_LISTED = 50;
 
 function formatShortList(title: string, lines: readonly string[]): string[] {
   const more = lines.length - MAX_LISTED;
-  return list(title, more > 0 ? [...lines.slice(0, MAX_LISTED), `and ${more} more: --json has them`] : lines);
+  return formatList(title, more > 0 ? [...lines.slice(0, MAX_LISTED), `and ${more} more: --json has them`] : lines);
 }

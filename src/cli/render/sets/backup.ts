@@ -5,7 +5,7 @@ import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
-import { identitiesRows } from './identities.ts';
+import { buildIdentitiesRows } from './identities.ts';
 
 export function formatNodeBackup(backup: NodeBackup): string[] {
   if (backup.kind === 'set') return formatSetBackup(backup.set);
@@ -22,10 +22,10 @@ export function formatSetBackup(backup: SetBackup): string[] {
       ['  order', waves.map((wave) => wave.join(' + ')).join(' → ')],
       ['  spread', formatSeconds(spreadSeconds)],
       ['  stored', `${formatBytes(getSetBytes(manifest))} in ${formatCount(components.length, 'component')}`],
-      ...verdict.comparisons.map((comparison) => ['  position', comparisonText(comparison)]),
+      ...verdict.comparisons.map((comparison) => ['  position', formatComparison(comparison)]),
       ['  verdict', verdict.status],
       ...(verdict.status === 'unknown' ? verdict.reasons.map((reason) => ['  unproven', reason]) : []),
-      ...identitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
+      ...buildIdentitiesRows(manifest).map(([name, text]) => [`  ${name}`, text]),
       ['  manifest', sha256],
     ]),
     ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),
@@ -33,7 +33,7 @@ export function formatSetBackup(backup: SetBackup): string[] {
 }
 
 /** Formats two compared positions, such as `app-behind-participant: validator-app 66 ≤ participant 70`. */
-export function comparisonText({ law, scope, lower, upper }: Comparison): string {
+export function formatComparison({ law, scope, lower, upper }: Comparison): string {
   const on = scope === undefined ? '' : ` on ${scope}`;
   return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
 }

@@ -7,11 +7,14 @@ import { formatBytes, formatSeconds } from '../../../features/shared/format.ts';
 import type { ProgressView } from '../progress.ts';
 
 /** Creates an observer that shows the progress of each capture in `view`. */
-export function captureProgress(view: ProgressView, now: () => number = () => performance.now()): CaptureObserver {
+export function createCaptureProgress(
+  view: ProgressView,
+  now: () => number = () => performance.now(),
+): CaptureObserver {
   const startedAt = new Map<string, number>();
   const getElapsedSeconds = (component: string) => (now() - (startedAt.get(component) ?? now())) / 1000;
   return {
-    tell: (component, event) => {
+    onEvent: (component, event) => {
       switch (event.kind) {
         case 'started':
           startedAt.set(component, now());

@@ -15,7 +15,7 @@ export function identitiesNoun(manifest: ManifestFacts): { readonly identities?:
 }
 
 /** Rows for a set without identities: the reason, the consequence and the remedy. */
-export function identitiesRows(manifest: ManifestFacts): [string, string][] {
+export function buildIdentitiesRows(manifest: ManifestFacts): [string, string][] {
   const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return [];
   const { remedy } = absence;

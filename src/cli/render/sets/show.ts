@@ -4,7 +4,7 @@ import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
-import { identitiesRows } from './identities.ts';
+import { buildIdentitiesRows } from './identities.ts';
 
 export function formatSetDetails(set: SetDetails, now: Date): string[] {
   const { receipts, signature } = set;
@@ -18,7 +18,7 @@ export function formatSetDetails(set: SetDetails, now: Date): string[] {
       ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
       ['spread', `${formatSeconds(value.spreadSeconds)} from the first capture’s start to the last one’s`],
       ['verdict', value.verdict.status],
-      ...identitiesRows(value),
+      ...buildIdentitiesRows(value),
       ['manifest', sha256],
       ['signer', `${value.signer}${signature === undefined ? '' : `, signature ${signature}`}`],
       ...selectFacts(value.facts, isAbsent).map(([name, fact]) => [name, fact]),

@@ -1,8 +1,8 @@
 import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
-import type { ToldBudget } from '../../../features/backup/snapshot-budget.ts';
+import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 
-export function formatSnapshotBudgets(budgets: readonly ToldBudget[]): string[] {
+export function formatSnapshotBudgets(budgets: readonly CheckedBudget[]): string[] {
   if (budgets.length === 0) return [];
   return [
     '',

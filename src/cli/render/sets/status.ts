@@ -6,9 +6,9 @@ import type { NodeStatus } from '../../../features/status/network/node-status.ts
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { formatChainStatus } from '../chain/status.ts';
-import { memberBrief, unreadableText } from '../members/members.ts';
-import { leftRows } from '../restore/left-databases.ts';
-import { identitiesRows } from './identities.ts';
+import { formatMemberBrief, formatUnreadableMember } from '../members/members.ts';
+import { renderLeftoverRows } from '../restore/leftover-databases.ts';
+import { buildIdentitiesRows } from './identities.ts';
 import {
   formatActiveRun,
   formatDrill,
@@ -24,8 +24,8 @@ export function formatNetworkStatus(result: NetworkStatus): string[] {
   const sections = [
     ...result.nodes.map((node) => formatNodeStatus(node, now)),
     ...result.chains.map((chain) => formatChainStatus(chain, now)),
-    ...result.members.map(({ status, isDisabled }) => memberBrief(status, now, isDisabled)),
-    ...result.unreadableMembers.map((member) => unreadableText(member)),
+    ...result.members.map(({ status, isDisabled }) => formatMemberBrief(status, now, isDisabled)),
+    ...result.unreadableMembers.map((member) => formatUnreadableMember(member)),
     ...[...result.unknownProgress, ...result.warnings].map((warning) => [warning]),
   ];
   return [`${result.network}, in ${result.vault}`, ...sections.flatMap((lines) => ['', ...lines])];
@@ -44,7 +44,7 @@ function buildLastSetRows(node: NodeStatus, now: Date): StatusRow[] {
     ['recorded', `order ${last.value.verdict.status}`],
     ['age', age && getAgeWarning(age)],
     ['upgraded', node.upgraded],
-    ...identitiesRows(last.value),
+    ...buildIdentitiesRows(last.value),
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [
       `RPO ${component}`,
       formatRpo(seconds, logLag?.answer[component]),
@@ -76,7 +76,7 @@ function buildEventRows(node: NodeStatus, now: Date): StatusRow[] {
     ['may send', takeover && describeTakeover(takeover)],
     ['senders', holders && formatKeyHolders(holders)],
     ['restored', restored && describeRestoreEntry(restored)],
-    ...leftRows(leftDatabases.answer),
+    ...renderLeftoverRows(leftDatabases.answer),
     ['left over', formatUnknown(leftDatabases.unasked)],
     ['drill', drill === undefined ? NO_DRILL : formatDrill(drill, now)],
     ['later drill', laterDrill && formatDrill(laterDrill, now)],

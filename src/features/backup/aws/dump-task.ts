@@ -16,8 +16,8 @@ import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { putResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/interrupted.ts';
-import type { Watch } from '../capture/captures.ts';
-import { takeDatabase } from '../capture/database-capture.ts';
+import type { CaptureControl } from '../capture/captures.ts';
+import { captureDatabase } from '../capture/database-capture.ts';
 
 export type DumpTaskResult = { readonly status: 'captured' } | { readonly status: 'failed'; readonly error: unknown };
 
@@ -70,7 +70,7 @@ async function captureAndRecord(task: Task, signal: AbortSignal): Promise<void> 
   }
 }
 
-async function dumpSource(task: Task, { signal, progress }: Watch) {
+async function dumpSource(task: Task, { signal, progress }: CaptureControl) {
   const { node, slot, fence, component, protocol, source } = task.order;
   const { urlSecretArn, participant, bytesPerSecond } = source;
   const url = urlSecretArn === undefined ? (source.url ?? '') : await readSecretValue(urlSecretArn);
@@ -80,11 +80,15 @@ async function dumpSource(task: Task, { signal, progress }: Watch) {
   assertBackupAllowed(node, buildBackupGuard(await readRestoreLog(task.vault, node)), findAddress);
   const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
   const order = { ...task.order, prefix: getRunPrefix(node, slot, fence) };
-  return takeDatabase(database, order, task, { signal, progress });
+  return captureDatabase(database, order, task, { signal, progress });
 }
 
 /** Runs `work` while writing heartbeats. Aborts it when the task is stopped, or when another attempt takes the slot. */
-async function withHeartbeat<T>(task: Task, stopSignal: AbortSignal, work: (watch: Watch) => Promise<T>): Promise<T> {
+async function withHeartbeat<T>(
+  task: Task,
+  stopSignal: AbortSignal,
+  work: (watch: CaptureControl) => Promise<T>,
+): Promise<T> {
   const leaseLost = new AbortController();
   const finished = new AbortController();
   const signal = AbortSignal.any([stopSignal, leaseLost.signal]);

@@ -15,7 +15,7 @@ export const ChainNotSealed = defineError('ChainNotSealed', 'refused', (chain: s
  * Wraps a capture so that it records the chain's newest sealed block. The captured payloads are complete up to that
  * block. See `docs/decisions/0013-payloads-after-the-chain.md`.
  */
-export const afterChain = (chain: string, vault: Vault, capture: LocalCapture): LocalCapture => ({
+export const withChainHeadNote = (chain: string, vault: Vault, capture: LocalCapture): LocalCapture => ({
   ...capture,
   take: async (order, watch) => {
     // The head is read before the dump starts: blocks sealed later may have payloads that are missing from the dump.

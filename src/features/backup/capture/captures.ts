@@ -6,11 +6,11 @@ export interface LocalCapture {
   readonly source: { readonly kind: string; readonly at: string };
   /** Rejects if the capture would surely fail. Called for all components before the first capture. */
   check?(signal: AbortSignal): Promise<void>;
-  take(order: CaptureOrder, watch: Watch): Promise<Captured>;
+  take(order: CaptureOrder, control: CaptureControl): Promise<Captured>;
 }
 
 /** How a capture reports its progress, and is aborted. */
-export interface Watch {
+export interface CaptureControl {
   readonly signal: AbortSignal;
   progress(progress: Progress): void;
 }
@@ -36,7 +36,7 @@ export interface LocalCaptures extends Captures {
 }
 
 /** Runs captures in this process. The same capture has the same handle, so a repeated start finds the first one. */
-export function localCaptures(
+export function createLocalCaptures(
   getCapture: (component: string) => LocalCapture,
   onEvent: (component: string, event: CaptureEvent) => void,
 ): LocalCaptures {

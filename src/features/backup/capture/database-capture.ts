@@ -8,8 +8,8 @@ import { KEY_QUERIES, readNodeKeys } from '../../../protocols/canton/keys.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import { PositionUnclear } from '../../../protocols/tables.ts';
 import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
-import type { LocalCapture, Watch } from './captures.ts';
-import { positionsOf } from './positions.ts';
+import type { CaptureControl, LocalCapture } from './captures.ts';
+import { createPositionReader } from './positions.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {
@@ -25,15 +25,15 @@ export interface CapturePorts {
 export interface Dumper {
   readonly content: string;
   /** Describes the dump for display. */
-  does(source: PostgresSource): string;
+  describe(source: PostgresSource): string;
   /** Where the bytes come from, for the receipt. Default: the database. */
-  sourceOf?(component: string): LocalCapture['source'];
+  getSource?(component: string): LocalCapture['source'];
   dump(component: string, source: PostgresSource, options: DumpOptions): Promise<Captured>;
 }
 
 export const PG_DUMP: Dumper = {
   content: CUSTOM_DUMP,
-  does: (source) => `pg_dump of ${describeSource(source)}`,
+  describe: (source) => `pg_dump of ${describeSource(source)}`,
   dump: (_component, source, options) => dumpDatabase(source, options),
 };
 
@@ -55,15 +55,15 @@ export interface CapturedDatabase {
  * Dumps a database into the vault, and reads its positions and key names in the same snapshot. Used by self-hosted
  * backups and by the Fargate task.
  */
-export async function takeDatabase(
+export async function captureDatabase(
   { source, protocol, registered, bytesPerSecond, opened }: CapturedDatabase,
   order: StorageOrder,
   ports: CapturePorts,
-  { signal, progress }: Watch,
+  { signal, progress }: CaptureControl,
 ): Promise<Captured> {
   const { clock, env, dumper = PG_DUMP } = ports;
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
-  const readPositions = positionsOf(protocol, order, registered);
+  const readPositions = createPositionReader(protocol, order, registered);
   let keys: Readonly<Record<string, string>> = {};
   const captured = await dumper.dump(order.component, source, {
     environment: env,
@@ -95,7 +95,7 @@ export async function readKeyNotes(query: QueryFacts): Promise<Record<string, st
   }
 }
 
-export interface ArtifactFormat extends Partial<Pick<Watch, 'signal'>> {
+export interface ArtifactFormat extends Partial<Pick<CaptureControl, 'signal'>> {
   /** The artifact's file extension, without those of its encodings. */
   readonly name: string;
   readonly content: string;

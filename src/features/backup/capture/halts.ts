@@ -65,9 +65,9 @@ const getNotePath = (folder: string, { node, component }: HaltTarget): string =>
 
 /**
  * Runs `work` while the service is stopped, and always restarts the service. If this process is killed, a note on disk
- * lets `startHalted` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
+ * lets `restartHaltedServices` restart it. If the restart fails, rejects with `LeftStopped` and keeps the note.
  */
-export async function whileHalted<T>(
+export async function withServiceStopped<T>(
   target: HaltTarget,
   service: StoppableService,
   ports: HaltPorts,
@@ -113,7 +113,7 @@ export const HaltForgotten = defineError('HaltForgotten', 'usage', (node: string
  * Restarts the services that killed processes left stopped. Call it before running or checking backups. `onStart` is
  * called before each start, which may take minutes.
  */
-export async function startHalted(
+export async function restartHaltedServices(
   ports: HaltPorts,
   findService: (note: HaltNote) => StoppableService | undefined,
   onStart: (note: HaltNote) => void = () => {},

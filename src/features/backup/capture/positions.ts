@@ -12,7 +12,7 @@ export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violatio
  * Creates a function that reads a database's positions, and rejects if the database cannot be the component's. For
  * roles that have an identity in the protocol, that identity must equal `registered`.
  */
-export function positionsOf(
+export function createPositionReader(
   protocol: Protocol,
   { component, role }: { readonly component: string; readonly role: string },
   registered: string | undefined,

@@ -10,7 +10,7 @@ import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { beginVolumeSnapshot } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume } from '../../../protocols/volumes.ts';
-import type { Watch } from './captures.ts';
+import type { CaptureControl } from './captures.ts';
 import { type CapturePorts, type StorageOrder, storeCapture } from './database-capture.ts';
 import type { QuietReading } from './quiesce.ts';
 
@@ -35,7 +35,7 @@ export async function startClaimSnapshot(
  * Takes a snapshot of each volume in Kubernetes, by component. Components on the same volume share one. Resolves when the
  * volumes may change again. Rejects with `KubectlFailed` or `VolumeNotCut`.
  */
-export async function cutClaims(
+export async function snapshotClaims(
   volumes: ReadonlyMap<string, ClaimedVolume>,
   snapshotContext: VolumeSnapshotContext,
 ): Promise<ReadonlyMap<string, PendingSnapshot>> {
@@ -60,7 +60,7 @@ export async function storeVolume(
   { at, reading, serverVersion, notes }: QuietReading,
   order: StorageOrder,
   ports: CapturePorts,
-  { signal, progress }: Watch,
+  { signal, progress }: CaptureControl,
 ): Promise<Captured> {
   const file = await snapshot.waitUntilReady(reading, (message) => progress({ bytes: 0, message }));
   const form = { name: '.json', content: snapshot.content, signal };

@@ -5,12 +5,12 @@ import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.t
 import type { Context } from '../../shared/context.ts';
 import { formatBytes } from '../../shared/format.ts';
 import { listKeyWarnings } from '../../shared/signing-keys.ts';
-import { startStoppedFirst } from '../halts.ts';
+import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import type { ChainProgress } from '../runtime/chain.ts';
 import { createWarn } from '../warn.ts';
-import { deploymentOf, runChainOnAws } from './on-aws.ts';
-import { type ChainResult, type ChainWorld, runChain } from './run.ts';
+import { findChainDeployment, runChainOnAws } from './on-aws.ts';
+import { type ChainDeps, type ChainResult, runChain } from './run.ts';
 import { type RunWarnings, readRunWarnings } from './run-warnings.ts';
 
 export interface ChainBackup extends ChainResult, RunWarnings {
@@ -24,14 +24,14 @@ export interface ChainBackup extends ChainResult, RunWarnings {
 
 /** Exports a chain's new blocks: on AWS if the chain is deployed there, otherwise on this machine. */
 export async function backUpChain(ctx: Context, node: EthereumNode, request: BackupRequest): Promise<ChainBackup> {
-  const deployment = deploymentOf(ctx.config, node);
+  const deployment = findChainDeployment(ctx.config, node);
   if (deployment !== undefined) return readChainBackup(ctx, await runChainOnAws(ctx, node, request, deployment), []);
   const { clock, signal } = ctx;
   const warn = createWarn(ctx);
-  await startStoppedFirst(ctx, clock, warn);
+  await restartStoppedNodesOrWarn(ctx, clock, warn);
   const keyWarnings = await listKeyWarnings(ctx);
   for (const warning of keyWarnings) warn(warning);
-  const progress = chainProgress({ note: (message) => ctx.report({ type: 'progress', message }) });
+  const progress = createChainProgress({ note: (message) => ctx.report({ type: 'progress', message }) });
   return readChainBackup(ctx, await runChain(ctx, node, request, { clock, signal, warn, ...progress }), keyWarnings);
 }
 
@@ -60,18 +60,18 @@ async function readChainBackup(
 const PROGRESS_INTERVAL_MS = 5_000;
 
 /** Creates the callbacks that turn the events of a chain's run into lines of progress. */
-export function chainProgress({
+export function createChainProgress({
   note,
 }: {
   readonly note: (line: string) => void;
-}): Pick<ChainWorld, 'onNews' | 'onBlocks'> {
+}): Pick<ChainDeps, 'onStep' | 'onBlocks'> {
   let reportedAt = performance.now();
   const onBlocks = ({ start, end }: BlockRange, count: number) => {
     if (performance.now() - reportedAt < PROGRESS_INTERVAL_MS) return;
     reportedAt = performance.now();
     note(`blocks ${start} to ${end}: ${count} of ${end - start + 1} read`);
   };
-  return { onNews: (step) => note(describeChainStep(step)), onBlocks };
+  return { onStep: (step) => note(describeChainStep(step)), onBlocks };
 }
 
 function describeChainStep(step: ChainProgress): string {
@@ -86,7 +86,7 @@ function describeChainStep(step: ChainProgress): string {
 }
 
 /** Summarizes a chain file for JSON results. `ChainFileJson` is the schema. */
-export const fileNouns = ({ file, start, end, transactions }: ChainRecord) => ({
+export const toChainFileJson = ({ file, start, end, transactions }: ChainRecord) => ({
   ...file,
   start,
   end,

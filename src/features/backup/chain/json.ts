@@ -3,7 +3,7 @@ import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../../core/chain/observations.ts';
 import type { Json } from '../../shared/json.ts';
 import { runFields, toRunJson } from '../run-json.ts';
-import { type ChainBackup, fileNouns } from './backup.ts';
+import { type ChainBackup, toChainFileJson } from './backup.ts';
 
 export const ChainFileJson = ChainRecord.shape.file.extend({
   start: ChainRecord.shape.start,
@@ -33,7 +33,7 @@ export function toChainBackupJson(backup: ChainBackup): Json<typeof ChainBackupJ
     outcome,
     ...toRunJson(backup),
     head: manifest.value.head,
-    files: files.map(fileNouns),
+    files: files.map(toChainFileJson),
     orphaned: manifest.value.orphaned.map(({ key }) => key),
     historyFiles,
     left: backup.left ?? null,

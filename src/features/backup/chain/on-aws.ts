@@ -5,15 +5,15 @@ import { getChainMachineName } from '../../../core/deployed-names.ts';
 import type { Deployment } from '../../../core/executions.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { runExecution } from '../backup-on-aws.ts';
 import { type BackupRequest } from '../run-backup.ts';
+import { runExecution } from '../run-execution.ts';
 import { type ChainResult, ChainWorkflowOutput, readChainResult } from './run.ts';
 
 /**
  * Returns the AWS account and Region of a chain's stack. Undefined if the config has no `aws`, or if a Lambda could not
  * read one of the chain's addresses or credentials: such a chain has no stack.
  */
-export function deploymentOf({ aws }: Config, { monitor, validators }: EthereumNode): Deployment | undefined {
+export function findChainDeployment({ aws }: Config, { monitor, validators }: EthereumNode): Deployment | undefined {
   return [monitor, ...validators].flatMap(listConnectionValues).every(isReadableByLambda) ? aws : undefined;
 }
 

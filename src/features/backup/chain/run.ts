@@ -12,16 +12,16 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import { openVaultSigner } from '../../shared/signing-keys.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { withSealCheck } from '../../verify/genesis.ts';
-import { type BackupRequest, slotRunning, workflowDefinition } from '../run-backup.ts';
+import { type BackupRequest, createSlotRunningError, readWorkflowDefinition } from '../run-backup.ts';
 import { type ChainProgress, type ChainState, createChainRuntime } from '../runtime/chain.ts';
-import { refuseTwin } from '../slot-twins.ts';
-import { chainSourceOf } from './source.ts';
+import { assertNoSlotCaseConflict } from '../slot-case.ts';
+import { openConfiguredChain } from './source.ts';
 
-export interface ChainWorld {
+export interface ChainDeps {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
-  readonly onNews: (news: ChainProgress) => void;
+  readonly onStep: (news: ChainProgress) => void;
   /** Called with the number of blocks of a file that were read so far. */
   readonly onBlocks: (range: BlockRange, count: number) => void;
 }
@@ -42,13 +42,13 @@ export async function runChain(
   loaded: LoadedConfig,
   node: EthereumNode,
   { slot, reason }: BackupRequest,
-  { clock, signal, warn, onNews, onBlocks }: ChainWorld,
+  { clock, signal, warn, onStep, onBlocks }: ChainDeps,
 ): Promise<ChainResult> {
   const { network } = loaded.config;
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
   const vault = await openWritableVault(loaded.config.vault, loaded.path);
-  await refuseTwin(vault, node.name, slot);
-  const source = await withSealCheck(await chainSourceOf(loaded, node, { clock, warn }), loaded, node, {
+  await assertNoSlotCaseConflict(vault, node.name, slot);
+  const source = await withSealCheck(await openConfiguredChain(loaded, node, { clock, warn }), loaded, node, {
     signal,
     report: ({ message }) => warn(message),
   });
@@ -61,7 +61,7 @@ export async function runChain(
     openChain: async () => source,
     blocksPerFile: () => node.blocksPerFile,
   };
-  const workflow = createChainRuntime(await workflowDefinition('chain'), ports, onNews);
+  const workflow = createChainRuntime(await readWorkflowDefinition('chain'), ports, onStep);
   const output = await workflow(run, { executionId: createHolderId(), signal });
   const result = await readChainResult(vault, run, output);
   return { ...result, left: await countRemainingBlocks(result.manifest.value, source, signal) };
@@ -79,7 +79,7 @@ export async function readChainResult(
   { node, slot }: ChainRun,
   { claimChainSlot, sealChain }: ChainState | z.infer<typeof ChainWorkflowOutput>,
 ): Promise<Omit<ChainResult, 'left'>> {
-  if (claimChainSlot.outcome === 'running') throw slotRunning(slot, claimChainSlot.fence);
+  if (claimChainSlot.outcome === 'running') throw createSlotRunningError(slot, claimChainSlot.fence);
   const seq = sealChain?.seq ?? claimChainSlot.seq;
   const manifest = await readDocument(vault, getChainManifestKey(node, seq), ChainManifest);
   if (manifest === undefined) throw new Error(`manifest ${seq} of ${node} was sealed, but is missing`);

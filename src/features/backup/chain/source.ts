@@ -12,7 +12,7 @@ import type { Secret } from '../../../protocols/values.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 
 /** Opens a chain of the config as a source of blocks, without calling its nodes. Rejects with `SecretMissing`. */
-export async function chainSourceOf(
+export async function openConfiguredChain(
   loaded: LoadedConfig,
   node: EthereumNode,
   { clock, warn }: { readonly clock: Clock; readonly warn: (line: string) => void },
@@ -21,17 +21,20 @@ export async function chainSourceOf(
 }
 
 /** Opens a separate client for the chain's monitor and for each validator. */
-export const chainNodesOf = async (loaded: LoadedConfig, node: EthereumNode, warn: (line: string) => void) =>
-  openChainNodes(await readChainAddresses(loaded, node), warn);
+export const openConfiguredChainNodes = async (
+  loaded: LoadedConfig,
+  node: EthereumNode,
+  warn: (line: string) => void,
+) => openChainNodes(await readChainAddresses(loaded, node), warn);
 
 async function readChainAddresses(loaded: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
-  const monitor = await readAddress(loaded, 'the monitor', node.monitor);
-  const validators = await Promise.all(node.validators.map((each) => readAddress(loaded, each.name, each)));
+  const monitor = await readRpcAddress(loaded, 'the monitor', node.monitor);
+  const validators = await Promise.all(node.validators.map((each) => readRpcAddress(loaded, each.name, each)));
   return { ...node, monitor, validators };
 }
 
 /** Resolves the secrets in the RPC address of a node. Rejects with `SecretMissing`. */
-export async function readAddress(
+export async function readRpcAddress(
   { secrets }: LoadedConfig,
   name: string,
   { rpc, auth }: RpcNode,

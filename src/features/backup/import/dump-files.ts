@@ -11,9 +11,9 @@ import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/request-time.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { IN_ORDER } from '../../verify/check-dumps.ts';
+import { DUMP_ORDER_REMEDY } from '../../verify/check-dumps.ts';
 import { type Dumper, PG_DUMP } from '../capture/database-capture.ts';
-import { positionsOf } from '../capture/positions.ts';
+import { createPositionReader } from '../capture/positions.ts';
 
 export interface DumpFile {
   readonly component: string;
@@ -59,7 +59,11 @@ export async function readDumpFiles(
     if (file === undefined) continue;
     ctx.report({ type: 'progress', message: `reading ${file}` });
     const dump = await readGivenDump(ctx.resolvePath(file), options);
-    const position = await positionsOf(protocol, { component, role }, registered)(async () => dump.reading.facts);
+    const position = await createPositionReader(
+      protocol,
+      { component, role },
+      registered,
+    )(async () => dump.reading.facts);
     dumps.set(component, { ...dump, ...(await findDumpTime(dump, fallbackTime, timeZone)), position });
   }
   assertDumpOrder(prepared, dumps);
@@ -77,7 +81,7 @@ function assertDumpOrder({ protocol, components }: PreparedNode, dumps: Readonly
   });
   const verdict = evaluateInvariants({ laws: protocol.laws, sameIdentity: protocol.sameIdentity, readings });
   if (verdict.status !== 'violated') return;
-  throw new OrderViolated(`no set was made: ${verdict.violations.join('; ')}`, IN_ORDER);
+  throw new OrderViolated(`no set was made: ${verdict.violations.join('; ')}`, DUMP_ORDER_REMEDY);
 }
 
 export const createNoDatabaseError = (node: string): UsageError =>
@@ -130,7 +134,7 @@ async function findDumpTime(
 /** Creates a dumper that stores these files instead of running `pg_dump`. */
 export const createImportDumper = (dumps: ReadonlyMap<string, DatedDump>): Dumper => ({
   ...PG_DUMP,
-  sourceOf: (component) => ({ kind: 'import', at: dumps.get(component)?.file ?? component }),
+  getSource: (component) => ({ kind: 'import', at: dumps.get(component)?.file ?? component }),
   dump: (component, _source, options) => {
     const dump = dumps.get(component);
     if (dump === undefined) throw new TypeError(`no file was read for ${component}`);

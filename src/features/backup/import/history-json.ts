@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Json } from '../../shared/json.ts';
-import { fileNouns } from '../chain/backup.ts';
+import { toChainFileJson } from '../chain/backup.ts';
 import { ChainBackupJson } from '../chain/json.ts';
 import type { ImportedHistory } from './import-history.ts';
 
@@ -16,5 +16,5 @@ export const ImportedHistoryJson = ChainBackupJson.pick({
 export function toImportedHistoryJson(imported: ImportedHistory): Json<typeof ImportedHistoryJson> {
   const { manifest, vault, records, leftOut } = imported;
   const { node, seq, head } = manifest.value;
-  return { node, seq, manifest: manifest.sha256, vault: vault.url, head, files: records.map(fileNouns), leftOut };
+  return { node, seq, manifest: manifest.sha256, vault: vault.url, head, files: records.map(toChainFileJson), leftOut };
 }

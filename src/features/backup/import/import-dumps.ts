@@ -11,8 +11,8 @@ import { getNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
+import { readNodeBackupStatus } from '../node-status.ts';
 import { type CaptureOptions, captureSet, type SetBackup } from '../sets/backup.ts';
-import { standingOf } from '../standing.ts';
 import { createWarn } from '../warn.ts';
 import {
   createImportDumper,
@@ -70,7 +70,7 @@ async function assertNoNewerSet(
   oldestAt: string,
 ): Promise<void> {
   const vault = await openWritableVault(config.vault, path);
-  const { capturedAt, last } = await standingOf(vault, node, clock.now());
+  const { capturedAt, last } = await readNodeBackupStatus(vault, node, clock.now());
   const newestAt = [...dumps.keys()]
     .flatMap((component) => capturedAt[component] ?? [])
     .toSorted()

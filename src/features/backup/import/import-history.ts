@@ -26,8 +26,8 @@ import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import { withSealCheck } from '../../verify/genesis.ts';
-import { chainSourceOf } from '../chain/source.ts';
-import { slotRunning } from '../run-backup.ts';
+import { openConfiguredChain } from '../chain/source.ts';
+import { createSlotRunningError } from '../run-backup.ts';
 import { createWarn } from '../warn.ts';
 import { importBlockFile } from './block-file.ts';
 import { type HistoryEntry, readHistoryFile } from './history-file.ts';
@@ -71,7 +71,7 @@ export async function importHistory(ctx: Context, request: ImportHistoryRequest)
   }
   const warn = createWarn(ctx);
   const deps = { ...ctx, warn };
-  const source = await withSealCheck(await chainSourceOf(ctx, node, deps), ctx, node, deps);
+  const source = await withSealCheck(await openConfiguredChain(ctx, node, deps), ctx, node, deps);
   const evidence = await confirmLastBlock(entries, source, ctx.signal);
   const { manifest, records } = await storeHistory(ctx, {
     node,
@@ -105,7 +105,7 @@ async function storeHistory(
   const ports = { vault, clock: ctx.clock, holderGone: isHolderDead };
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
   const claimed = await claimSlotLease(ports, HISTORY, createHolderId(), run);
-  if (claimed.outcome === 'running') throw slotRunning(slot, claimed.lease.fence);
+  if (claimed.outcome === 'running') throw createSlotRunningError(slot, claimed.lease.fence);
   if (claimed.outcome === 'sealed') throw new UsageError(`slot ${slot} is sealed already`, 'Try again in a second.');
   const fence = Fence.parse(claimed.fence);
   const attempt = { ...run, fence };

@@ -8,16 +8,16 @@ import { createNodePorts } from '../../shared/ledger-ports.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
-import { haltOf } from '../halts.ts';
+import { findHaltError } from '../halted-nodes.ts';
 import { type BackupRequest, type BackupResult, runBackup } from '../run-backup.ts';
-import { refuseSnapshots } from '../snapshot-sources.ts';
+import { assertLocalCaptureSupported } from '../snapshot-sources.ts';
 import { createWarn } from '../warn.ts';
-import { warningsOf } from '../warnings.ts';
+import { listBackupWarnings } from '../warnings.ts';
 import { runBackupOnAws } from './on-aws.ts';
 
 /** Receives the progress of a run's captures. */
 export interface CaptureObserver {
-  tell(component: string, event: CaptureEvent): void;
+  onEvent(component: string, event: CaptureEvent): void;
   /** Called when the run has ended, whether or not it succeeded. */
   close(): Promise<void>;
 }
@@ -77,8 +77,8 @@ export async function captureSet(
   const warn = createWarn(ctx);
   const { node, omitted } = await omitUncapturable(ctx, configured);
   const prepared = await prepareNode(ctx, node);
-  refuseSnapshots(prepared, options.dumper !== undefined);
-  const configWarnings = [...(await warningsOf(ctx, prepared)), ...omitted];
+  assertLocalCaptureSupported(prepared, options.dumper !== undefined);
+  const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted];
   for (const warning of configWarnings) warn(warning);
   const result = await runObservedBackup(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
@@ -92,7 +92,7 @@ export async function captureSet(
 /** Asks the node which components can be captured. A node that a run has stopped is not asked: it cannot answer. */
 async function omitUncapturable(ctx: Context, node: SetNode): Promise<Reduced<SetNode>> {
   const omit = getSetLedger(node.protocol).omitUncapturable;
-  if (omit === undefined || (await haltOf(ctx, node.name)) !== undefined) return { node, omitted: [] };
+  if (omit === undefined || (await findHaltError(ctx, node.name)) !== undefined) return { node, omitted: [] };
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   return omit(node, ports);
 }
@@ -109,7 +109,7 @@ async function runObservedBackup(
       clock: ctx.clock,
       env: ctx.childEnv,
       signal: ctx.signal,
-      onCapture: (component, event) => observer?.tell(component, event),
+      onCapture: (component, event) => observer?.onEvent(component, event),
       warn: createWarn(ctx),
       ...(dumper && { dumper }),
     });

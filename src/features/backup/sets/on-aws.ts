@@ -7,10 +7,10 @@ import type { Run } from '../../../core/sets/run.ts';
 import { readBackupGuard } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { runExecution } from '../backup-on-aws.ts';
-import { executionsOf } from '../deployment.ts';
-import { askedOr } from '../in-progress.ts';
+import { queryWithFallback } from '../in-progress.ts';
+import { openNodeExecutions } from '../open-executions.ts';
 import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readBackupResult } from '../run-backup.ts';
+import { runExecution } from '../run-execution.ts';
 import { findOutdatedDeployment, listDeployedAddresses } from '../source-addresses.ts';
 
 /** The same value as in the input of a deployed node's schedule. */
@@ -25,7 +25,7 @@ export async function runBackupOnAws(
   node: SetNode,
   request: BackupRequest,
 ): Promise<BackupResult & { readonly execution: string }> {
-  const executions = await executionsOf(ctx.config, node.name);
+  const executions = await openNodeExecutions(ctx.config, node.name);
   const vault = await openVault(ctx.config.vault, ctx.path);
   // The run checks the guard too, unless an earlier release deployed the stack.
   const addresses = listDeployedAddresses(ctx.config, node);
@@ -43,7 +43,7 @@ export async function runBackupOnAws(
 
 /** Turns a failed read into a warning, because the user who starts a run may be permitted to read only manifests. */
 async function readOrWarn<T>(ctx: Context, subject: string, read: () => Promise<T>): Promise<T | undefined> {
-  const { answer, unasked } = await askedOr<T | undefined>(read, undefined);
+  const { answer, unasked } = await queryWithFallback<T | undefined>(read, undefined);
   if (unasked !== undefined) ctx.report({ type: 'warning', message: `could not check ${subject}: ${unasked}` });
   return answer;
 }

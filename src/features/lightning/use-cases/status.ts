@@ -1,6 +1,6 @@
 import type { BaseContext } from '../../shared/context.ts';
-import { findStatusFault, type ReplicaFault } from '../commands/faults.ts';
 import type { ReplicaStatus } from '../ports.ts';
+import { findStatusFault, type ReplicaFault } from './faults.ts';
 import { type NodeRequest, openLocalNode } from './local-node.ts';
 
 export type ReplicaHealth = { readonly replica: ReplicaStatus } & (

@@ -4,7 +4,7 @@ import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 
 /** When the first capture of a set started. ISO 8601, UTC. */
-export function takenAt({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
+export function getCaptureStart({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
   const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
     ...(start === undefined ? [] : [start.value.startedAt]),
     // An imported dump is older than its import.
@@ -15,12 +15,12 @@ export function takenAt({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'pro
 }
 
 /** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */
-export function refuseOld(plan: RestorePlan, set: VerifiedSet, now: Date): void {
+export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date): void {
   const { accepted } = plan;
   const { protocol } = set.proof;
   if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
-  const against = checkAgeLimit(findEarliestRestorePoint(plan) ?? takenAt(set), now, protocol.restore);
-  if (against === undefined) return;
+  const hazard = checkAgeLimit(findEarliestRestorePoint(plan) ?? getCaptureStart(set), now, protocol.restore);
+  if (hazard === undefined) return;
   const nearest = { id: set.report.set, accept: ['old' as const] };
-  throw new NoSafeSet({ ok: false, hazards: [against], passedOver: [], nearest });
+  throw new NoSafeSet({ ok: false, hazards: [hazard], passedOver: [], nearest });
 }

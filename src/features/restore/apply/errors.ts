@@ -94,7 +94,7 @@ export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: stri
 ]);
 
 /** Throws `SignerUnknown` if every violation is a signature by an unknown key. */
-export function refuseUnknownSigner(what: string, findings: readonly Finding[]): void {
+export function assertKnownSigner(what: string, findings: readonly Finding[]): void {
   const violations = findings.filter(({ level }) => level === 'violation');
   const [first] = violations;
   if (first !== undefined && violations.every(({ code }) => code === SIGNER_UNTRUSTED)) {

@@ -4,10 +4,10 @@ import { withDatabaseServer } from '../../../io/postgres/servers/database-server
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 
 /** A restore that has put an artifact in place on a server, and that was not undone. */
-export type DoneRestore = Pick<RestoreMark, 'set' | 'artifact' | 'at'>;
+export type CompletedRestore = Pick<RestoreMark, 'set' | 'artifact' | 'at'>;
 
 /** Reads the restores from the comments of the server's databases. Rejects with a named `CaptureFailed`. */
-export async function restoresOn(source: PostgresSource, tools: ToolOptions): Promise<DoneRestore[]> {
+export async function listCompletedRestores(source: PostgresSource, tools: ToolOptions): Promise<CompletedRestore[]> {
   const databases = await withDatabaseServer(source, tools, (server) => server.listDatabases());
   return databases.flatMap(({ comment }) => {
     const mark = parseRestoreMark(comment);

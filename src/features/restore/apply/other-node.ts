@@ -3,14 +3,14 @@ import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
-import type { Place } from './target.ts';
+import type { Destination } from './destination.ts';
 
 /**
  * Rejects with `ForeignDatabase` if the database to replace certainly belongs to another node or component than the captured
  * one. A missing, empty or damaged database may be replaced.
  */
-export async function refuseOtherNode(place: Place, { proof }: VerifiedSet): Promise<void> {
-  const { component, target, source, server, tools } = place;
+export async function assertSameNode(destination: Destination, { proof }: VerifiedSet): Promise<void> {
+  const { component, target, source, server, tools } = destination;
   const { protocol, receipts } = proof;
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
   const captured = receipts.get(component.component)?.end?.value.reading;

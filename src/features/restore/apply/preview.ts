@@ -2,15 +2,15 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
-import { refuseOld } from './age.ts';
-import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
-import { refuseOtherNode } from './other-node.ts';
-import { openPlaces } from './places.ts';
-import { refuseUnready, wantedIn } from './readiness.ts';
-import { type Place, refuseForeign, stateOf } from './target.ts';
+import { assertNotTooOld } from './age.ts';
+import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
+import { assertOwnership, type Destination, queryTargetState } from './destination.ts';
+import { openDestinations } from './destinations.ts';
+import { assertSameNode } from './other-node.ts';
+import { checkReadiness, listPendingRestores } from './readiness.ts';
 
 /** The state of a database of a plan, and its connections. */
-export interface Preview {
+export interface DatabasePreview {
   readonly component: string;
   readonly state: TargetState;
   readonly visitors: readonly string[];
@@ -23,36 +23,36 @@ export interface Preview {
 }
 
 /** Does all checks of `applyPlan`, and changes nothing. */
-export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Promise<Preview[]> {
-  const set = await soundSet(plan, options);
-  refuseOld(plan, set, options.clock.now());
-  await refuseNewer(plan, options);
-  const places = await openPlaces(plan, options);
+export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Promise<DatabasePreview[]> {
+  const set = await verifyPlannedSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
+  await assertNoNewerSet(plan, options);
+  const destinations = await openDestinations(plan, options);
   try {
-    const states = new Map<Place, TargetState>();
-    for (const place of places.all) {
-      await refuseForeign(place);
-      await refuseOtherNode(place, set);
-      states.set(place, await stateOf(place));
+    const states = new Map<Destination, TargetState>();
+    for (const destination of destinations.all) {
+      await assertOwnership(destination);
+      await assertSameNode(destination, set);
+      states.set(destination, await queryTargetState(destination));
     }
-    const ready = await refuseUnready(wantedIn(states, set), options);
-    const previews: Preview[] = [];
-    for (const [place, state] of states) {
-      const { component } = place.component;
-      const visitors = (await place.server.listClients(place.target.database)).map(({ text }) => text);
+    const ready = await checkReadiness(listPendingRestores(states, set), options);
+    const previews: DatabasePreview[] = [];
+    for (const [destination, state] of states) {
+      const { component } = destination.component;
+      const clients = (await destination.server.listClients(destination.target.database)).map(({ text }) => text);
       const { leftOut, ...needs } = ready.get(component) ?? { leftOut: [], bytes: 0, doubts: [] };
       const absent =
         state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
       previews.push({
         component,
         state,
-        visitors,
+        visitors: clients,
         ...needs,
         leftOut: leftOut === undefined ? null : [...leftOut, ...absent],
       });
     }
     return previews;
   } finally {
-    await places.close();
+    await destinations.close();
   }
 }

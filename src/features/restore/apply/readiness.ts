@@ -15,12 +15,12 @@ import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import type { Destination } from './destination.ts';
 import { NotReadyToRestore } from './errors.ts';
-import type { Place } from './target.ts';
 
 /** A database that will be restored. */
-export interface Wanted {
-  readonly destination: Place;
+export interface PendingRestore {
+  readonly destination: Destination;
   /** The name under which it will be restored. */
   readonly beside: string;
   /** The end receipt of the database's capture. */
@@ -28,7 +28,10 @@ export interface Wanted {
 }
 
 /** The databases of a set that are still to be restored. */
-export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: VerifiedSet): Wanted[] =>
+export const listPendingRestores = (
+  states: Iterable<readonly [Destination, TargetState]>,
+  { proof }: VerifiedSet,
+): PendingRestore[] =>
   [...states].flatMap(([destination, state]) =>
     state.next === 'restore'
       ? [
@@ -51,7 +54,7 @@ export interface Readiness {
   readonly doubts: readonly LeftOut[];
 }
 
-interface Found extends Readiness {
+interface ReadinessCheck extends Readiness {
   /** What must be fixed before the restore. */
   readonly missing: readonly LeftOut[];
 }
@@ -65,29 +68,33 @@ interface ReadinessOptions {
  * Resolves to the readiness of each component. Rejects with `NotReadyToRestore` if something is missing that a restore of
  * these databases needs.
  */
-export async function refuseUnready(
-  all: readonly Wanted[],
+export async function checkReadiness(
+  all: readonly PendingRestore[],
   options: ReadinessOptions,
 ): Promise<ReadonlyMap<string, Readiness>> {
   const found = new Map<string, Readiness>();
-  for (const wanted of all) {
-    const { component } = wanted.destination.component;
-    const { missing, ...readiness } = await readinessOf(wanted, all, options);
+  for (const pending of all) {
+    const { component } = pending.destination.component;
+    const { missing, ...readiness } = await inspectReadiness(pending, all, options);
     if (missing.length > 0) throw new NotReadyToRestore(component, missing);
     found.set(component, readiness);
   }
   return found;
 }
 
-async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: ReadinessOptions): Promise<Found> {
-  const { destination, beside, receipt } = wanted;
+async function inspectReadiness(
+  pending: PendingRestore,
+  all: readonly PendingRestore[],
+  options: ReadinessOptions,
+): Promise<ReadinessCheck> {
+  const { destination, beside, receipt } = pending;
   const { component, target, server } = destination;
   const { artifact } = component;
   const facts = await server.queryFacts();
-  const room = await roomFor(wanted, all);
-  const bytes = await bytesOf(wanted);
-  const missing = [...findMissingPermissions(facts), ...(await loginMissing(destination, beside)), ...room.missing];
-  const doubts = [...versionDoubts(receipt?.versions['server'], facts), ...room.doubts];
+  const space = await checkDiskSpace(pending, all);
+  const bytes = await estimateBytes(pending);
+  const missing = [...findMissingPermissions(facts), ...(await checkLogin(destination, beside)), ...space.missing];
+  const doubts = [...listVersionWarnings(receipt?.versions['server'], facts), ...space.doubts];
   try {
     const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
     await dump.close();
@@ -103,7 +110,7 @@ async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: Read
 }
 
 /** Tries to log in to the staging database. The server applies `pg_hba.conf` before it checks that a database exists. */
-async function loginMissing({ source, tools }: Place, database: string): Promise<LeftOut[]> {
+async function checkLogin({ source, tools }: Destination, database: string): Promise<LeftOut[]> {
   const connection = { ...parseConnection(source), database };
   try {
     const session = await openSession(connection, tools);
@@ -119,7 +126,10 @@ async function loginMissing({ source, tools }: Place, database: string): Promise
 }
 
 /** Warns if the server is older than the captured one: it rejects newer features, which the data may need. */
-export function versionDoubts(captured: string | undefined, { version }: Pick<ServerFacts, 'version'>): LeftOut[] {
+export function listVersionWarnings(
+  captured: string | undefined,
+  { version }: Pick<ServerFacts, 'version'>,
+): LeftOut[] {
   const major = captured === undefined ? version : parseMajorVersion(captured);
   if (major <= version) return [];
   const why = `the database is from version ${major}, and this server of version ${version} may refuse what is new in it`;
@@ -127,28 +137,31 @@ export function versionDoubts(captured: string | undefined, { version }: Pick<Se
 }
 
 /** Checks the server's free space. Its databases share the disk, so only the first of them gets the result. */
-export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
-  const ours = all.filter(({ destination }) => destination.target.server === wanted.destination.target.server);
-  const room = ours[0] === wanted ? await wanted.destination.server.queryFreeSpace() : undefined;
-  if (room === undefined) return { missing: [], doubts: [] };
+export async function checkDiskSpace(
+  pending: PendingRestore,
+  all: readonly PendingRestore[],
+): Promise<Pick<ReadinessCheck, 'missing' | 'doubts'>> {
+  const onServer = all.filter(({ destination }) => destination.target.server === pending.destination.target.server);
+  const space = onServer[0] === pending ? await pending.destination.server.queryFreeSpace() : undefined;
+  if (space === undefined) return { missing: [], doubts: [] };
   let least = 0;
   let usual = 0;
-  for (const one of ours) {
-    const bytes = await bytesOf(one);
+  for (const one of onServer) {
+    const bytes = await estimateBytes(one);
     // A database can have had free space in its files. A dump has two digits for each byte of binary data.
     least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
     usual += bytes;
   }
-  if (room >= usual) return { missing: [], doubts: [] };
-  const names = ours.map(({ destination }) => destination.component.component).join(' and ');
-  const needs = room < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
-  const why = `the server's disk has ${formatBytes(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
-  const lack = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
-  return room < least ? { missing: lack, doubts: [] } : { missing: [], doubts: lack };
+  if (space >= usual) return { missing: [], doubts: [] };
+  const names = onServer.map(({ destination }) => destination.component.component).join(' and ');
+  const needs = space < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
+  const why = `the server's disk has ${formatBytes(space)} free, and ${names} ${onServer.length === 1 ? 'needs' : 'need'} ${needs}`;
+  const shortage = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
+  return space < least ? { missing: shortage, doubts: [] } : { missing: [], doubts: shortage };
 }
 
 /** Disk space of the captured database. Older receipts do not have it. */
-async function bytesOf({ destination: { component, target, server }, receipt }: Wanted): Promise<number> {
+async function estimateBytes({ destination: { component, target, server }, receipt }: PendingRestore): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);
   return (await server.querySize(target.database)) ?? component.artifact.plain.size / 2;

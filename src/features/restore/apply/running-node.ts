@@ -9,8 +9,8 @@ import { getTakeoversPrefix } from '../../../vault/layout.ts';
 import { readTakeoversNewestFirst } from '../../../vault/takeovers.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { refuseOld } from './age.ts';
-import { refuseNewer, soundSet } from './apply.ts';
+import { assertNotTooOld } from './age.ts';
+import { assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
 import { FenceMissing, OldNodeActive } from './errors.ts';
 
 export interface RunningNodeOptions extends VerifySetOptions {
@@ -21,55 +21,56 @@ export interface RunningNodeOptions extends VerifySetOptions {
   readonly clock: Clock;
   /** Absent for a ledger that cannot tell whether the old node can still act. */
   readonly fence?: {
-    readonly look: (old: OldNode) => Promise<FenceEvidence>;
+    readonly inspect: (old: OldNode) => Promise<FenceEvidence>;
     /** Pauses a new node that already has the old node's keys. */
-    readonly hold: (old: OldNode) => Promise<void>;
+    readonly pauseNewNode: (old: OldNode) => Promise<void>;
   };
   /** Records the evidence that only one node can act. Called before the new node gets the first key. */
   readonly record: (takeover: Omit<Takeover, 'format' | 'n'>) => Promise<void>;
   /** Rejects if the node must not get a component. Changes nothing. */
   readonly preflight: (component: string, bytes: Uint8Array) => Promise<void>;
   /** Sends a component's captured bytes to the node, and resolves to the ledger's summary of the import. */
-  readonly putBack: (component: string, bytes: Uint8Array) => Promise<Readonly<Record<string, string>>>;
+  readonly importComponent: (component: string, bytes: Uint8Array) => Promise<Readonly<Record<string, string>>>;
 }
 
 /** The result of restoring one component into a node. */
-export interface PutBack {
+export interface NodeImport {
   readonly component: string;
   readonly at: string;
   /** The ledger's summary, as labels and texts. */
   readonly result: Readonly<Record<string, string>>;
 }
 
-export const isIncomplete = (taken: readonly PutBack[]): boolean => taken.some(({ result }) => 'missing' in result);
+export const isIncomplete = (imports: readonly NodeImport[]): boolean =>
+  imports.some(({ result }) => 'missing' in result);
 
-export type ProvePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & VerifySetOptions;
+export type VerifyNodePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & VerifySetOptions;
 
-interface Proved {
+interface VerifiedNodePlan {
   readonly evidence: FenceEvidence;
   readonly old: OldNode | undefined;
 }
 
 /** Verifies that a plan is still valid, and inspects the old node. Rejects like `applyPlan`. */
-export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): Promise<Proved> {
-  const set = await soundSet(plan, options);
-  await refuseNewer(plan, options);
-  refuseOld(plan, set, options.clock.now());
-  const captured = capturedNode(plan, set);
+export async function verifyNodePlan(plan: RestorePlan, options: VerifyNodePlanOptions): Promise<VerifiedNodePlan> {
+  const set = await verifyPlannedSet(plan, options);
+  await assertNoNewerSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
+  const captured = findCapturedNode(plan, set);
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
   const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () =>
-    heirOf(plan, captured, options.vault),
+    findKeyRecipient(plan, captured, options.vault),
   );
   const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
-  const evidence = (await options.fence?.look(old)) ?? UNPROVED;
-  return { old, evidence: damaged.length === 0 ? evidence : lacking(evidence, damaged) };
+  const evidence = (await options.fence?.inspect(old)) ?? UNPROVED;
+  return { old, evidence: damaged.length === 0 ? evidence : addDamageFindings(evidence, damaged) };
 }
 
 const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
 
 /** With damaged takeover records, it is unknown which node has received the keys since the capture. */
-const lacking = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
+const addDamageFindings = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
   state: state === 'active' ? state : 'unproved',
   seen,
   missing: [...missing, ...damaged.map(({ text }) => text)],
@@ -83,7 +84,11 @@ interface CapturedNode {
 }
 
 /** The address of the last node, other than the new one, that has received the keys since the capture. */
-async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vault: Vault): Promise<string | undefined> {
+async function findKeyRecipient(
+  { node }: RestorePlan,
+  { endedAt, to }: CapturedNode,
+  vault: Vault,
+): Promise<string | undefined> {
   for await (const takeover of readTakeoversNewestFirst(vault, node)) {
     if (takeover.at < endedAt) return undefined;
     if (takeover.to !== to) return takeover.to;
@@ -92,7 +97,7 @@ async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vaul
 }
 
 /** Identifies the captured node by the first component whose reading has an identity. */
-function capturedNode({ components }: RestorePlan, { proof }: VerifiedSet): CapturedNode | undefined {
+function findCapturedNode({ components }: RestorePlan, { proof }: VerifiedSet): CapturedNode | undefined {
   for (const { component, target } of components) {
     const { start, end } = proof.receipts.get(component) ?? {};
     const reading = end?.value.reading;
@@ -108,28 +113,28 @@ function capturedNode({ components }: RestorePlan, { proof }: VerifiedSet): Capt
  * Restores a set into a running node. A component is read and verified completely before any of it is sent. After an
  * interruption, call it again to continue. Rejects like `applyPlan`, with `OldNodeActive`, or with the node's error.
  */
-export async function putBackPlan(
+export async function restoreIntoNode(
   plan: RestorePlan,
   options: RunningNodeOptions,
-): Promise<{ readonly taken: readonly PutBack[]; readonly fence: FenceEvidence }> {
-  const { evidence: fence, old } = await provePlan(plan, options);
-  const refusal = refusalOf(plan.node, fence, options.statement);
+): Promise<{ readonly imports: readonly NodeImport[]; readonly fence: FenceEvidence }> {
+  const { evidence: fence, old } = await verifyNodePlan(plan, options);
+  const refusal = findFenceError(plan.node, fence, options.statement);
   if (refusal !== undefined) {
-    if (old !== undefined) await options.fence?.hold(old);
+    if (old !== undefined) await options.fence?.pauseNewNode(old);
     throw refusal;
   }
-  const taken: PutBack[] = [];
+  const imports: NodeImport[] = [];
   await forEachComponent(plan, options, async (component, at, bytes) => {
     await options.preflight(component, bytes);
-    if (taken.length === 0) await options.record(takeoverOf(plan, at, fence, options));
-    taken.push({ component, at, result: await options.putBack(component, bytes) });
+    if (imports.length === 0) await options.record(createTakeover(plan, at, fence, options));
+    imports.push({ component, at, result: await options.importComponent(component, bytes) });
   });
-  return { taken, fence };
+  return { imports, fence };
 }
 
 const ENCRYPTIONS = new Set(['age', 'kms-envelope-v1']);
 
-/** For a dry run: rejects as `putBackPlan` would. Resolves to false if the components cannot be decrypted here. */
+/** For a dry run: rejects as `restoreIntoNode` would. Resolves to false if the components cannot be decrypted here. */
 export async function preflightPlan(
   plan: RestorePlan,
   options: Pick<RunningNodeOptions, 'vault' | 'decrypt' | 'preflight'>,
@@ -158,12 +163,12 @@ async function forEachComponent(
   }
 }
 
-function refusalOf(node: string, { state, seen, missing }: FenceEvidence, statement: Statement | undefined) {
+function findFenceError(node: string, { state, seen, missing }: FenceEvidence, statement: Statement | undefined) {
   if (state === 'active') return new OldNodeActive(node, seen);
   return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
 }
 
-const takeoverOf = (
+const createTakeover = (
   { node, seq }: RestorePlan,
   to: string,
   { seen }: FenceEvidence,

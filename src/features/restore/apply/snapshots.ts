@@ -20,10 +20,10 @@ import {
 import type { Facts } from '../../../core/sets/facts.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
-import { refuseOld } from './age.ts';
-import { refuseNewer, soundSet } from './apply.ts';
+import { assertNotTooOld } from './age.ts';
+import { assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from './errors.ts';
-import { checkMeaning, type Meaning, type Restored, readingOf } from './reading.ts';
+import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from './reading.ts';
 
 export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
@@ -34,7 +34,7 @@ export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly ask: (
     component: string,
     at: Endpoint,
-    queries: Meaning['positions']['queries'],
+    queries: RestoreProtocol['positions']['queries'],
   ) => Promise<Facts | undefined>;
   readonly fencedBy?: string;
   readonly onStep?: (component: string, text: string) => void;
@@ -71,9 +71,9 @@ export interface CopyPreview {
 }
 
 /** A restore takes many minutes, and each poll costs a call for each component. */
-const LOOK_SECONDS = 15;
+const POLL_SECONDS = 15;
 /** RDS loads data lazily, so that even terabytes are available within an hour. */
-const LONGEST_HOURS = 4;
+const MAX_WAIT_HOURS = 4;
 
 /**
  * Restores every snapshot or point in time of a plan as a new instance or cluster, and reads the positions of the
@@ -81,16 +81,16 @@ const LONGEST_HOURS = 4;
  * class of `errors.ts`, `NoSafeSet`, or like `SnapshotCopies`.
  */
 export async function restoreSnapshots(plan: RestorePlan, options: SnapshotRestoreOptions): Promise<SnapshotsRestored> {
-  const set = await soundSet(plan, options);
-  await refuseNewer(plan, options);
-  refuseOld(plan, set, options.clock.now());
+  const set = await verifyPlannedSet(plan, options);
+  await assertNoNewerSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
   const targets = listNewInstances(plan);
   // All targets are checked before the first one is created.
-  for (const [, target] of targets) await refuseGone(target, options);
-  for (const [component, target] of targets) await stepOf(plan, component, target, options);
+  for (const [, target] of targets) await assertSourceAvailable(target, options);
+  for (const [component, target] of targets) await queryNextStep(plan, component, target, options);
   await options.onBegin?.();
-  const endpoints = await whenAvailable(plan, targets, options);
+  const endpoints = await waitUntilAvailable(plan, targets, options);
   const dropped: string[] = [];
   for (const [, target] of targets) {
     const found = await options.copies.find(target);
@@ -98,12 +98,12 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
     // Keep a storage limit that somebody has set meanwhile.
     if (found?.maxStorageGibibytes === undefined) dropped.push(...(await restoreAutoscaling(target, options)));
   }
-  const copies = rdsTargets(plan).flatMap(([component, { snapshot, log, beside }]) => {
+  const copies = listRdsTargets(plan).flatMap(([component, { snapshot, log, beside }]) => {
     const endpoint = endpoints.get(beside);
     const old = log?.source ?? snapshot.source;
     return endpoint === undefined ? [] : [{ component, kind: snapshot.kind, identifier: beside, old, endpoint }];
   });
-  return { copies, dropped, ...(await askAll(plan, copies, set, options)) };
+  return { copies, dropped, ...(await checkRestoredPositions(plan, copies, set, options)) };
 }
 
 /** The state of each copy. Does all checks of a restore, and changes nothing. */
@@ -111,20 +111,20 @@ export async function previewSnapshots(
   plan: RestorePlan,
   options: Omit<SnapshotRestoreOptions, 'pause' | 'ask'>,
 ): Promise<CopyPreview[]> {
-  const set = await soundSet(plan, options);
-  refuseOld(plan, set, options.clock.now());
-  await refuseNewer(plan, options);
+  const set = await verifyPlannedSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
+  await assertNoNewerSet(plan, options);
   const previews: CopyPreview[] = [];
-  for (const [component, target] of rdsTargets(plan)) {
-    await refuseGone(target, options);
-    const step = await stepOf(plan, component, target, options);
+  for (const [component, target] of listRdsTargets(plan)) {
+    await assertSourceAvailable(target, options);
+    const step = await queryNextStep(plan, component, target, options);
     previews.push({ component, identifier: target.beside, step });
   }
   return previews;
 }
 
 /** The components in RDS. Components that share a new instance all get the first one's target. */
-export function rdsTargets({ components }: RestorePlan): [component: string, RdsTarget][] {
+export function listRdsTargets({ components }: RestorePlan): [component: string, RdsTarget][] {
   const all = components.flatMap(({ component, target }) => (target.kind === 'rds' ? [{ component, target }] : []));
   return all.map(({ component, target }) => {
     const first = all.find((each) => each.target.beside === target.beside);
@@ -134,7 +134,7 @@ export function rdsTargets({ components }: RestorePlan): [component: string, Rds
 
 /** The instances and clusters that a plan creates, each with its first component. */
 const listNewInstances = (plan: RestorePlan): [component: string, RdsTarget][] =>
-  rdsTargets(plan).filter(([, target], index, all) => all.findIndex(([, other]) => other === target) === index);
+  listRdsTargets(plan).filter(([, target], index, all) => all.findIndex(([, other]) => other === target) === index);
 
 function listRefusedSettings({ beside, snapshot }: RdsTarget, found: FoundCopy | undefined): string[] {
   const code = found?.tags[REFUSED_SETTINGS_TAG];
@@ -157,10 +157,10 @@ async function restoreAutoscaling(target: RdsTarget, { copies }: SnapshotRestore
 
 type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'lookAtLog'>;
 
-async function refuseGone(target: RdsTarget, { copies, lookAtLog }: Sources): Promise<void> {
+async function assertSourceAvailable(target: RdsTarget, { copies, lookAtLog }: Sources): Promise<void> {
   if (target.log !== undefined) {
     // A restore that has begun no longer needs the log.
-    if ((await copies.find(target)) === undefined) await refuseOutside(target, target.log, lookAtLog);
+    if ((await copies.find(target)) === undefined) await assertWithinLog(target, target.log, lookAtLog);
     return;
   }
   const { id } = target.snapshot;
@@ -170,7 +170,7 @@ async function refuseGone(target: RdsTarget, { copies, lookAtLog }: Sources): Pr
   if (!hasSnapshotTags(target, found.tags)) throw new SnapshotGone(id, 'its tags have changed since it was sealed');
 }
 
-async function refuseOutside(
+async function assertWithinLog(
   { snapshot: { kind, arn } }: RdsTarget,
   { source, to }: NonNullable<RdsTarget['log']>,
   lookAtLog: ReadLogWindow,
@@ -184,7 +184,7 @@ async function refuseOutside(
   );
 }
 
-async function stepOf(
+async function queryNextStep(
   plan: RestorePlan,
   component: string,
   target: RdsTarget,
@@ -197,7 +197,7 @@ async function stepOf(
 }
 
 /** Resolves to the endpoints, by the names of the new instances. */
-async function whenAvailable(
+async function waitUntilAvailable(
   plan: RestorePlan,
   targets: readonly [string, RdsTarget][],
   options: SnapshotRestoreOptions,
@@ -207,23 +207,23 @@ async function whenAvailable(
     const done = new Map<string, Endpoint>();
     for (const [component, target] of targets) {
       options.signal?.throwIfAborted();
-      const step = await stepOf(plan, component, target, options);
-      const endpoint = await act(plan, component, target, step, options);
+      const step = await queryNextStep(plan, component, target, options);
+      const endpoint = await runStep(plan, component, target, step, options);
       if (endpoint !== undefined) done.set(target.beside, endpoint);
     }
     if (done.size === targets.length) return done;
     const open = targets.filter(([, { beside }]) => !done.has(beside));
-    if (options.clock.now().getTime() - began > LONGEST_HOURS * 3_600_000) {
+    if (options.clock.now().getTime() - began > MAX_WAIT_HOURS * 3_600_000) {
       throw new RestoreTooSlow(
         open.map(([, { beside }]) => beside),
-        LONGEST_HOURS,
+        MAX_WAIT_HOURS,
       );
     }
-    await options.pause(LOOK_SECONDS, options.signal);
+    await options.pause(POLL_SECONDS, options.signal);
   }
 }
 
-async function act(
+async function runStep(
   plan: RestorePlan,
   component: string,
   target: RdsTarget,
@@ -234,7 +234,7 @@ async function act(
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);
-      onStep?.(component, `restoring ${stateText(target)} as ${target.beside}`);
+      onStep?.(component, `restoring ${describeSource(target)} as ${target.beside}`);
       return undefined;
     case 'add-instance':
       await copies.addInstance(target, tags);
@@ -249,17 +249,17 @@ async function act(
   }
 }
 
-const stateText = ({ snapshot, log }: RdsTarget): string =>
+const describeSource = ({ snapshot, log }: RdsTarget): string =>
   log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
 
 /** Checks the readings of the restored databases against the ledger's invariants. Returns the components without a reading. */
-async function askAll(
+async function checkRestoredPositions(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
-  { meaning, proof }: Awaited<ReturnType<typeof soundSet>>,
+  { meaning, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
   { ask }: SnapshotRestoreOptions,
 ): Promise<Pick<SnapshotsRestored, 'unasked' | 'readings'>> {
-  const restored: Restored[] = [];
+  const restored: RestoredReading[] = [];
   const unasked: string[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
@@ -269,11 +269,11 @@ async function askAll(
     const copy = copies.find((each) => each.component === component);
     const facts = copy && (await ask(component, copy.endpoint, meaning.positions.queries));
     if (copy !== undefined && facts === undefined) unasked.push(component);
-    const reading = facts === undefined ? attested : readingOf(component, role, facts, meaning);
+    const reading = facts === undefined ? attested : requireReading(component, role, facts, meaning);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
     restored.push({ component, role, attested, reading });
   }
   // Missing readings are reported in `unasked`, so an unknown verdict is not an error then.
-  checkMeaning(plan.set, restored, meaning, unasked.length > 0);
+  checkReadings(plan.set, restored, meaning, unasked.length > 0);
   return { unasked, readings };
 }

@@ -2,12 +2,19 @@ import type { Clock } from '../../../core/ports.ts';
 import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
 import { parseRestoreMark, type TargetState } from '../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../io/postgres/servers/database-server.ts';
+import {
+  assertNoClients,
+  type Destination,
+  findLastMarkTime,
+  type MarkOptions,
+  planSwitchBack,
+  queryTargetState,
+} from './destination.ts';
+import { type DestinationOptions, openDestinations } from './destinations.ts';
 import { FenceMissing, PartialUndo } from './errors.ts';
-import { openPlaces, type PlacesOptions } from './places.ts';
-import { lastMark, type MarkOptions, type Place, refuseVisitors, stateOf, switchingBack } from './target.ts';
 
 /** The result for one database. */
-export interface Undone {
+export interface UndoneDatabase {
   readonly component: string;
   /**
    * `back`: the old one is in use again. `set-aside`: there was no old one, so now there is none again. `dropped`: the unused
@@ -20,14 +27,14 @@ export interface Undone {
   readonly takenBackAt?: string;
 }
 
-export interface UndoOptions extends PlacesOptions {
+export interface UndoOptions extends DestinationOptions {
   readonly clock: Clock;
   readonly fencedBy?: string;
   readonly signal?: AbortSignal;
 }
 
-interface Found {
-  readonly place: Place;
+interface DestinationState {
+  readonly destination: Destination;
   readonly state: TargetState;
 }
 
@@ -36,50 +43,51 @@ interface Found {
  * in use is never dropped. Rejects with `PartialUndo`, `FenceMissing`, `TargetInUse`, `RestoreRunning`, `PlanOutdated`, or an
  * error of the databases.
  */
-export async function undoPlan(plan: RestorePlan, options: UndoOptions): Promise<Undone[]> {
+export async function undoPlan(plan: RestorePlan, options: UndoOptions): Promise<UndoneDatabase[]> {
   const { fencedBy, clock } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const places = await openPlaces(plan, options);
+  const destinations = await openDestinations(plan, options);
   try {
-    await places.lock();
-    const all: Found[] = [];
-    for (const place of places.all) all.push({ place, state: await stateOf(place) });
-    await refusePartial(all);
-    for (const { place, state } of all) if (state.next === 'nothing') await refuseVisitors(place, state.names);
-    const undone: Undone[] = [];
-    for (const [server, ours] of Map.groupBy(all, ({ place }) => place.server)) {
+    await destinations.lock();
+    const all: DestinationState[] = [];
+    for (const destination of destinations.all) all.push({ destination, state: await queryTargetState(destination) });
+    await assertCompleteUndo(all);
+    for (const { destination, state } of all)
+      if (state.next === 'nothing') await assertNoClients(destination, state.names);
+    const undone: UndoneDatabase[] = [];
+    for (const [server, ours] of Map.groupBy(all, ({ destination }) => destination.server)) {
       options.signal?.throwIfAborted();
-      undone.push(...(await undoOn(server, ours, { fencedBy, clock })));
+      undone.push(...(await undoServerDatabases(server, ours, { fencedBy, clock })));
     }
     return undone;
   } finally {
-    await places.close();
+    await destinations.close();
   }
 }
 
 /** Rejects with `PartialUndo` if some databases would go back while another one of the restore stays: the node would fork. */
-async function refusePartial(all: readonly Found[]): Promise<void> {
-  const back = all.filter(({ state }) => state.next === 'nothing').map(({ place }) => place);
+async function assertCompleteUndo(all: readonly DestinationState[]): Promise<void> {
+  const back = all.filter(({ state }) => state.next === 'nothing').map(({ destination }) => destination);
   const [first] = back;
   if (first === undefined) return;
   const since: string[] = [];
-  for (const place of back) since.push((await lastMark(place, ['replaced', 'in-place'])) ?? '');
-  for (const { place, state } of all) {
+  for (const destination of back) since.push((await findLastMarkTime(destination, ['replaced', 'in-place'])) ?? '');
+  for (const { destination, state } of all) {
     const wasInPlace = state.next === 'stop' || (state.next === 'restore' && state.beside !== 'leftover');
     // An interrupted undo may have reverted this database already.
-    const takenBack = wasInPlace ? await lastMark(place, ['taken-back']) : undefined;
+    const takenBack = wasInPlace ? await findLastMarkTime(destination, ['taken-back']) : undefined;
     if (wasInPlace && (takenBack === undefined || since.some((at) => at > takenBack))) {
-      throw new PartialUndo(first.component.component, place.target.database);
+      throw new PartialUndo(first.component.component, destination.target.database);
     }
   }
-  for (const place of back) {
-    const other = await alsoReplaced(place);
-    if (other !== undefined) throw new PartialUndo(place.component.component, other);
+  for (const destination of back) {
+    const other = await findOtherReplacedDatabase(destination);
+    if (other !== undefined) throw new PartialUndo(destination.component.component, other);
   }
 }
 
 /** Finds a database that the same restore replaced, but that this plan omits: a later plan added it with `--only`. */
-async function alsoReplaced({ plan, component, server }: Place): Promise<string | undefined> {
+async function findOtherReplacedDatabase({ plan, component, server }: Destination): Promise<string | undefined> {
   const artifacts = plan.components.map(({ artifact }) => artifact.sha256);
   const restore = toPlannedRestore(plan, component).plan;
   const databases = await server.listDatabases();
@@ -89,27 +97,31 @@ async function alsoReplaced({ plan, component, server }: Place): Promise<string 
 }
 
 /** Renames in one transaction, and drops only afterwards. */
-async function undoOn(server: DatabaseServer, ours: readonly Found[], options: MarkOptions): Promise<Undone[]> {
+async function undoServerDatabases(
+  server: DatabaseServer,
+  ours: readonly DestinationState[],
+  options: MarkOptions,
+): Promise<UndoneDatabase[]> {
   const renamings: Renaming[] = [];
-  for (const { place, state } of ours) {
-    if (state.next === 'nothing') renamings.push(...(await switchingBack(place, state, options)));
+  for (const { destination, state } of ours) {
+    if (state.next === 'nothing') renamings.push(...(await planSwitchBack(destination, state, options)));
   }
   if (renamings.length > 0) await server.rename(renamings);
-  const undone: Undone[] = [];
-  for (const { place, state } of ours) undone.push(await rest(place, state));
+  const undone: UndoneDatabase[] = [];
+  for (const { destination, state } of ours) undone.push(await finishUndo(destination, state));
   return undone;
 }
 
-async function rest(place: Place, state: TargetState): Promise<Undone> {
+async function finishUndo(destination: Destination, state: TargetState): Promise<UndoneDatabase> {
   const {
     server,
     component: { component },
-  } = place;
+  } = destination;
   const { beside } = state.names;
   if (state.next === 'nothing') return { component, outcome: state.old ? 'back' : 'set-aside', keptAs: beside };
   const ours = state.next === 'switch' || (state.next === 'restore' && state.beside === 'leftover');
   if (!ours) {
-    const takenBackAt = await lastMark(place, ['taken-back']);
+    const takenBackAt = await findLastMarkTime(destination, ['taken-back']);
     return { component, outcome: 'untouched', keptAs: null, ...(takenBackAt !== undefined && { takenBackAt }) };
   }
   await server.drop(beside);

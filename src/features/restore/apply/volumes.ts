@@ -9,11 +9,11 @@ import {
   type DatabaseServer,
   withDatabaseServer,
 } from '../../../io/postgres/servers/database-server.ts';
-import { refuseOld } from './age.ts';
-import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
+import { assertNotTooOld } from './age.ts';
+import { type ApplyOptions, assertNoNewerSet, verifyPlannedSet } from './apply-plan.ts';
+import { formatServerName } from './destinations.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
-import { serverName } from './places.ts';
-import { readingOf, readingText } from './reading.ts';
+import { formatReading, requireReading } from './reading.ts';
 
 export interface VolumeDatabase {
   readonly component: string;
@@ -31,23 +31,23 @@ export const describeVolumeDatabase = ({ component, differs }: VolumeDatabase): 
 
 type VolumeComponent = RestorePlan['components'][number] & { readonly target: { readonly kind: 'volume' } };
 
-export const onVolumes = ({ components }: RestorePlan): VolumeComponent[] =>
+export const listVolumeComponents = ({ components }: RestorePlan): VolumeComponent[] =>
   components.filter((each): each is VolumeComponent => each.target.kind === 'volume');
 
 /** Reads the databases whose volumes a person creates from snapshots, and compares them with the set. Changes nothing. */
-export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
-  const set = await soundSet(plan, options);
+export async function inspectVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+  const set = await verifyPlannedSet(plan, options);
   const { meaning, proof } = set;
-  await refuseNewer(plan, options);
-  refuseOld(plan, set, options.clock.now());
+  await assertNoNewerSet(plan, options);
+  assertNotTooOld(plan, set, options.clock.now());
   const found: VolumeDatabase[] = [];
-  for (const { component, role, target } of onVolumes(plan)) {
+  for (const { component, role, target } of listVolumeComponents(plan)) {
     const source = options.source(component);
     const { database } = parseConnection(source);
-    if (serverName(source) !== target.server || database !== target.database) {
-      throw new PlanOutdated(`${component} is now database ${database} on ${serverName(source)}`);
+    if (formatServerName(source) !== target.server || database !== target.database) {
+      throw new PlanOutdated(`${component} is now database ${database} on ${formatServerName(source)}`);
     }
-    const reading = readingOf(
+    const reading = requireReading(
       component,
       role,
       await queryDatabaseFacts(source, database, meaning.positions.queries, options),
@@ -55,7 +55,7 @@ export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): P
     );
     const captured = proof.receipts.get(component)?.end?.value.reading;
     const isSame = captured?.status === 'known' && areReadingsConsistent(captured, reading);
-    const differs = `it says ${readingText(reading)}, and said ${readingText(captured)} when it was captured`;
+    const differs = `it says ${formatReading(reading)}, and said ${formatReading(captured)} when it was captured`;
     found.push({ component, database, reading, ...(!isSame && { differs }) });
   }
   return found;
@@ -65,25 +65,25 @@ export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): P
  * Verifies that the volumes' databases match the set and have no clients. Marks them as restored. Rejects with
  * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
  */
-export async function proveVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+export async function verifyVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
   const { fencedBy } = options;
   if (fencedBy === undefined) throw new FenceMissing(plan.node);
-  const databases = await lookAtVolumes(plan, options);
+  const databases = await inspectVolumes(plan, options);
   const wrong = databases.find(({ differs }) => differs !== undefined);
   if (wrong?.differs !== undefined) throw new VolumeNotBack(wrong.component, plan.set, wrong.differs);
-  await options.refuseMisfits?.();
-  for (const each of onVolumes(plan)) {
+  await options.assertNoFork?.();
+  for (const each of listVolumeComponents(plan)) {
     await withDatabaseServer(options.source(each.component), options, async (server) => {
       const clients = await server.listClients(each.target.database);
       if (clients.length > 0) throw createTargetInUseError(each.target.database, clients);
-      await markInPlace(server, plan, each, { clock: options.clock, fencedBy });
+      await markRestored(server, plan, each, { clock: options.clock, fencedBy });
     });
   }
   return databases;
 }
 
 /** Writes the mark that `restore check` looks for, unless the database has a comment of its own. */
-async function markInPlace(
+async function markRestored(
   server: DatabaseServer,
   plan: RestorePlan,
   component: VolumeComponent,

@@ -10,19 +10,19 @@ import type { ClientPaths } from '../../../protocols/ethereum/restore/client-com
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readHeadManifest, readSealedManifest } from '../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../vault/manifests.ts';
-import { fitClient } from '../apply/chain/fit-client.ts';
+import { findCompatibleClient } from '../apply/chain/compatible-client.ts';
 import { restoreChain } from '../apply/chain/restore.ts';
 import {
-  type HistoryProof,
+  assertHistoryVerified,
+  type HistoryOptions,
   hasPayloadSets,
-  refuseDoubt,
-  type SoundHistory,
-  soundHistory,
-} from '../apply/chain/sound-history.ts';
+  readValidHistory,
+  type ValidHistory,
+} from '../apply/chain/valid-history.ts';
 import type { DrillResult } from './drill-set.ts';
 import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
-export interface ChainDrillOptions extends HistoryProof, StepOptions {
+export interface ChainDrillOptions extends HistoryOptions, StepOptions {
   readonly client: Client;
   readonly places: Omit<ClientPaths, 'datadir'>;
   /** The environment of the client's programs. */
@@ -42,7 +42,10 @@ export interface ChainDrillOptions extends HistoryProof, StepOptions {
  * `NoSuchSet`, `ClientMissing`, `ClientTooNew`, `ChainDamaged`, the reason of `signal`, or a bug.
  */
 export async function drillChain(node: string, options: ChainDrillOptions): Promise<DrillResult> {
-  const places = { ...options.places, binary: await fitClient(options.client, options.places, options.environment) };
+  const places = {
+    ...options.places,
+    binary: await findCompatibleClient(options.client, options.places, options.environment),
+  };
   const startedAt = Instant.parse(options.clock.now().toISOString());
   const began = options.elapsed();
   const { vault, seq: wanted } = options;
@@ -55,7 +58,7 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
   const { network, seq } = head.value;
   const records = await runStep(
     'prove the history',
-    async () => acceptHistory(await soundHistory(node, options, seq)),
+    async () => acceptHistory(await readValidHistory(node, options, seq)),
     began,
   );
   if (records !== undefined) await restoreTemporaryChain(records, { ...options, places }, runStep);
@@ -91,8 +94,8 @@ async function restoreTemporaryChain(
   }
 }
 
-function acceptHistory(history: SoundHistory) {
-  refuseDoubt(history);
+function acceptHistory(history: ValidHistory) {
+  assertHistoryVerified(history);
   const { records } = history;
   const text = `${formatCount(records.length, 'file')}, blocks 0 to ${records.at(-1)?.end.number}: signatures, links and agreement`;
   return { value: records, text };

@@ -8,7 +8,7 @@ import { isReference } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findSet, NoSuchSet } from '../../../vault/manifests.ts';
-import { outputOnAws, type Unended } from '../../backup/backup-on-aws.ts';
+import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
@@ -61,8 +61,8 @@ async function assertNoRdsSnapshots(vault: Vault, wanted: string, node: string |
 
 const ExecutionOutput = z.object({ drillCheck: z.object({ record: z.string() }) });
 
-const UNFINISHED_TEXTS: Unended = {
-  missing: 'the drill was recorded',
+const UNFINISHED_TEXTS: ExecutionMessages = {
+  unfinished: 'the drill was recorded',
   afterStop: 'Run the drill again. It first deletes the databases that this one has left.',
   afterInterrupt: () => 'The drill continues on AWS. `ledgerhold status` shows its result when it has ended.',
 };
@@ -71,7 +71,9 @@ const UNFINISHED_TEXTS: Unended = {
 async function drillOnAws(ctx: VaultContext, node: string, executions: Executions): Promise<AwsDrill> {
   const name = buildExecutionName(node, 'drill', ctx.clock.now());
   const execution = await executions.start(name, { asked: { node, by: 'person' } });
-  const { record } = ExecutionOutput.parse(await outputOnAws(ctx, execution, executions, UNFINISHED_TEXTS)).drillCheck;
+  const { record } = ExecutionOutput.parse(
+    await waitForExecutionOutput(ctx, execution, executions, UNFINISHED_TEXTS),
+  ).drillCheck;
   const stored = await readDocument(await ctx.openVault(), record, DrillRecord);
   if (stored === undefined) throw new Error(`the drill was recorded as ${record}, but that is missing`);
   return { result: stored.value, record, execution };

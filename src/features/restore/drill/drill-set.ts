@@ -12,8 +12,8 @@ import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { VolumeNotDrilled } from '../apply/errors.ts';
-import { checkMeaning, type Meaning, type Restored, readingOf } from '../apply/reading.ts';
-import { meaningOf } from '../apply/soundness.ts';
+import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from '../apply/reading.ts';
+import { requireSetProtocol } from '../apply/valid-set.ts';
 import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
 import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
 
@@ -52,7 +52,10 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   const set = await verifySingleSet(node, seq, options);
   const steps: DrillStep[] = [];
   const runStep = createStepRunner(steps, options);
-  const checkSet = async () => ({ value: meaningOf(set, false), text: 'signature, chain, order and receipts' });
+  const checkSet = async () => ({
+    value: requireSetProtocol(set, false),
+    text: 'signature, chain, order and receipts',
+  });
   const meaning = await runStep('prove the set', checkSet, began);
   if (meaning !== undefined) await restoreAndCheck(set, meaning, runStep, options);
   const { network } = set.manifest.value;
@@ -75,7 +78,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
 
 async function restoreAndCheck(
   set: VerifiedSet,
-  meaning: Meaning,
+  meaning: RestoreProtocol,
   runStep: RunStep,
   options: DrillOptions,
 ): Promise<void> {
@@ -92,7 +95,7 @@ async function restoreAndCheck(
       if (server === undefined) return;
       servers.set(getServerKey(spec), server);
     }
-    const restored: Restored[] = [];
+    const restored: RestoredReading[] = [];
     for (const part of parts) {
       // A volume with a server version holds a database, which cannot be restored here.
       if (part.artifact.content in VOLUME_CONTENTS && part.spec.major !== undefined) {
@@ -110,7 +113,7 @@ async function restoreAndCheck(
       });
     }
     await runStep('check positions and identity', async () => {
-      checkMeaning(set.report.set, restored, meaning, false);
+      checkReadings(set.report.set, restored, meaning, false);
       return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
     });
     if (options.start !== undefined)
@@ -151,7 +154,7 @@ interface Part {
 /** Restores a dump, or opens another artifact, and returns its reading. */
 async function restorePart(
   { component, role, artifact }: Part,
-  meaning: Meaning,
+  meaning: RestoreProtocol,
   server: IsolatedServer | undefined,
   runStep: RunStep,
   options: DrillOptions,
@@ -175,6 +178,6 @@ async function restorePart(
     const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
     const facts = await server.queryFacts(component, meaning.positions.queries);
     const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;
-    return { value: readingOf(component, role, facts, meaning), text };
+    return { value: requireReading(component, role, facts, meaning), text };
   });
 }

@@ -6,13 +6,13 @@ import { findChainSet } from '../../../vault/chain/chain-set.ts';
 import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
 import { findSet } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
-import { holding } from '../../backup/holding.ts';
+import { withSetHold } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { nodesFor, refuseMixed, withOwnNode } from '../plan/choose-set.ts';
-import { chainMeant, clientSettings, genesisMeant } from '../settings.ts';
+import { requireGenesis, resolveChain, resolveClientSettings } from '../chain-settings.ts';
+import { applyDefaultNode, assertSetBelongsToNode, listRestorableNodes } from '../plan/choose-set.ts';
 import { drillChain } from './drill-chain.ts';
 import { drillIfDeployed } from './drill-on-aws.ts';
 import { type DrillOptions, type DrillResult, drillSet } from './drill-set.ts';
@@ -46,12 +46,12 @@ export interface DrillReport {
 /** Restores a set or a chain in isolation, checks and times it, and writes a signed record of the result. */
 export async function runDrill(ctx: VaultContext, request: DrillRequest): Promise<DrillReport> {
   const { set } = request;
-  refuseMixed(request.node, set);
+  assertSetBelongsToNode(request.node, set);
   const deployed = await drillIfDeployed(ctx, request);
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
   const vault = await ctx.openVault();
-  const { node } = await withOwnNode(ctx, { ...request, ...ctx.access }, await nodesFor(vault, set));
+  const { node } = await applyDefaultNode(ctx, { ...request, ...ctx.access }, await listRestorableNodes(vault, set));
   const options = {
     vault,
     publicKeys: await ctx.readTrustedKeys(),
@@ -63,7 +63,7 @@ export async function runDrill(ctx: VaultContext, request: DrillRequest): Promis
   };
   const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
   const chainSet = set === undefined ? undefined : await findChainSet(vault, set, node);
-  const chain = set === undefined ? await chainMeant(vault, node) : chainSet?.node;
+  const chain = set === undefined ? await resolveChain(vault, node) : chainSet?.node;
   const result = await (chain === undefined
     ? runSetDrill(ctx, resolved, options)
     : runChainDrill(ctx, { ...resolved, node: chain, seq: chainSet?.seq }, options));
@@ -102,7 +102,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
       ...(decrypt && { decrypt }),
     });
   // Nothing is written to a vault that is named by its URL, not even a hold.
-  return ctx.access.vault === undefined ? holding(ctx, vault, { node, seq }, 'drill', run) : run();
+  return ctx.access.vault === undefined ? withSetHold(ctx, vault, { node, seq }, 'drill', run) : run();
 }
 
 /** Needs no hold, because retention never removes chains. */
@@ -116,7 +116,7 @@ async function runChainDrill(
     throw new UsageError(`${node} is a chain, whose drill starts its client anyway`, 'Leave out --start.');
   }
   const readNewest = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
-  const { client, ...settings } = await clientSettings(
+  const { client, ...settings } = await resolveClientSettings(
     request,
     ctx.resolvePath('.'),
     ctx.findConfig(),
@@ -126,7 +126,7 @@ async function runChainDrill(
   return drillChain(node, {
     ...options,
     client,
-    places: { ...settings, genesis: genesisMeant(settings) },
+    places: { ...settings, genesis: requireGenesis(settings) },
     ...(dir !== undefined && { dir }),
     ...(seq !== undefined && { seq }),
   });

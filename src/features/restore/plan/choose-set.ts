@@ -19,8 +19,8 @@ import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { takenAt } from '../apply/age.ts';
-import { refuseUnknownSigner } from '../apply/errors.ts';
+import { getCaptureStart } from '../apply/age.ts';
+import { assertKnownSigner } from '../apply/errors.ts';
 
 export interface SetCriteria {
   /** The set's id. Default: the newest usable set. */
@@ -46,7 +46,7 @@ export type Chosen = Extract<Choice<Candidate>, { ok: true }>;
  * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
  * `SignerUnknown` if only a public key is missing.
  */
-export async function chooseFrom(
+export async function chooseStoredSet(
   node: string,
   criteria: SetCriteria,
   now: Date,
@@ -61,7 +61,7 @@ export async function chooseFrom(
     const choice = chooseSet(all, { ...criteria, now, policy });
     if (!choice.ok) {
       const requested = reports.filter(({ set }) => criteria.set === undefined || set === criteria.set);
-      for (const { set, findings } of requested.toReversed()) refuseUnknownSigner(`set ${set}`, findings);
+      for (const { set, findings } of requested.toReversed()) assertKnownSigner(`set ${set}`, findings);
       throw new NoSafeSet(choice);
     }
     if (choice.chosen.takenAt !== undefined) return choice;
@@ -87,7 +87,7 @@ async function inspectCandidate(node: string, chosen: Candidate, options: Choose
   const set = await verifySingleSet(node, chosen.seq, options);
   const { place } = options;
   const { uncopied } = place === undefined ? chosen : await findUsableSnapshots(options.vault, set.manifest, place);
-  const details = { ...(uncopied && { uncopied }), takenAt: takenAt(set) };
+  const details = { ...(uncopied && { uncopied }), takenAt: getCaptureStart(set) };
   if (!options.full) return { ...chosen, ...details };
   options.note(`reading every byte of ${chosen.id}`);
   const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
@@ -96,9 +96,9 @@ async function inspectCandidate(node: string, chosen: Candidate, options: Choose
 
 /**
  * Finds the newest set without violations, and says why newer ones were skipped. Accepts unverified and old sets.
- * `upTo`: the highest set number to consider. Rejects like `chooseFrom`.
+ * `upTo`: the highest set number to consider. Rejects like `chooseStoredSet`.
  */
-export async function newestUsable(
+export async function findNewestUsableSet(
   named: string | undefined,
   now: Date,
   { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
@@ -116,7 +116,7 @@ export async function newestUsable(
     passedOver.push({ id, why });
     reports.push(...sets);
   }
-  for (const { set, findings } of reports) refuseUnknownSigner(`set ${set}`, findings);
+  for (const { set, findings } of reports) assertKnownSigner(`set ${set}`, findings);
   const hazards = [{ hazard: 'absent' as const, why: 'every set has violations' }];
   throw new NoSafeSet({ ok: false, hazards, passedOver });
 }
@@ -141,13 +141,13 @@ export async function resolveSetNode(vault: Vault, named: string | undefined): P
 }
 
 /** Nodes that may be restored: those with sets and, unless a set is named, chains. */
-export const nodesFor = async (vault: Vault, set: string | undefined): Promise<string[]> => [
+export const listRestorableNodes = async (vault: Vault, set: string | undefined): Promise<string[]> => [
   ...(await listVaultNodes(vault)),
   ...(set === undefined ? await listVaultNodes(vault, 'chain') : []),
 ];
 
 /** Throws `UsageError` if a person names a node, and a set of another one as `NODE/NUMBER`. */
-export function refuseMixed(node: string | undefined, set: string | undefined): void {
+export function assertSetBelongsToNode(node: string | undefined, set: string | undefined): void {
   const [owner, number] = set?.split('/') ?? [];
   if (node === undefined || number === undefined || owner === node) return;
   throw new UsageError(`${set} is a set of ${owner}, not of ${node}`, `Leave out --node, or name a set of ${node}.`);
@@ -157,7 +157,7 @@ export function refuseMixed(node: string | undefined, set: string | undefined): 
  * Defaults `node` to the config's only node if `storedNodes` lists it: the vault may also have nodes of other configs.
  * Changes nothing if the caller named the vault.
  */
-export async function withOwnNode<Request extends { readonly node?: string | undefined }>(
+export async function applyDefaultNode<Request extends { readonly node?: string | undefined }>(
   ctx: VaultContext,
   request: Request,
   storedNodes: readonly string[],

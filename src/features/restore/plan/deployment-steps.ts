@@ -7,8 +7,8 @@ import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { askCompose, backupService } from '../apply/ask-deployment.ts';
-import { prepareStoppedNode } from './parts.ts';
+import { findBackupService, inspectCompose } from '../apply/query-deployment.ts';
+import { prepareNodeAtNewestSet } from './parts.ts';
 
 /**
  * Builds the steps that stop a node before a restore and start it afterwards. Queries a running deployment for details.
@@ -21,7 +21,7 @@ export async function buildStopAndStartSteps(
   if (ctx === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
   const { node, components, databases } = prepared;
   const isScheduledOnAws = runsOnAws(ctx.config, node) || (ctx.config.aws !== undefined && node.fargate !== undefined);
-  const backups = isScheduledOnAws ? ('aws' as const) : await backupService(ctx.childEnv);
+  const backups = isScheduledOnAws ? ('aws' as const) : await findBackupService(ctx.childEnv);
   const deployment: Deployment | undefined =
     node.deployment !== undefined && 'compose' in node.deployment
       ? { compose: { ...node.deployment.compose, dir: ctx.path(node.deployment.compose.dir) } }
@@ -33,7 +33,7 @@ export async function buildStopAndStartSteps(
     const source = databases.get(component);
     return source === undefined ? [] : [[role, parseConnection(source).database] as const];
   });
-  const compose = await askCompose(deployment.compose.dir, ctx.childEnv);
+  const compose = await inspectCompose(deployment.compose.dir, ctx.childEnv);
   return buildDeploymentSteps(deployment, {
     backups,
     environment: composeEnvironment({ ...compose, databases: new Map(byRole) }),
@@ -47,7 +47,7 @@ export interface NodeSteps {
 
 /** Builds the stop and start steps of a node that has no restore plan of its own. The node may be stopped. */
 export async function buildNodeSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
-  const node = await prepareStoppedNode(ctx, config, vault);
+  const node = await prepareNodeAtNewestSet(ctx, config, vault);
   return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol) };
 }
 

@@ -20,7 +20,7 @@ export interface OldClients {
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
 
 /** Lists the clients of the instances that a restore replaces. Connects with the config's `positions`. */
-export async function oldClients(
+export async function queryOldClients(
   loaded: LoadedConfig,
   { node }: Pick<PreparedNode, 'node'>,
   replaced: readonly (readonly [component: string, Replaced])[],
@@ -49,20 +49,20 @@ export async function oldClients(
   return all;
 }
 
-const writersOf = ({ clients }: OldClients): DatabaseClient[] => clients.filter(({ mayWrite }) => mayWrite);
+const listWriters = ({ clients }: OldClients): DatabaseClient[] => clients.filter(({ mayWrite }) => mayWrite);
 
-export const haveWriters = (all: readonly OldClients[]): boolean => all.some((old) => writersOf(old).length > 0);
+export const hasWriters = (all: readonly OldClients[]): boolean => all.some((old) => listWriters(old).length > 0);
 
 /** Throws `TargetInUse` if a client may write. Read-only clients do no harm, because no database is renamed in RDS. */
-export function refuseWriters(all: readonly OldClients[]): void {
+export function assertNoWriters(all: readonly OldClients[]): void {
   for (const old of all) {
-    const writers = writersOf(old);
+    const writers = listWriters(old);
     if (writers.length > 0) throw createTargetInUseError(`${old.database} of the old ${old.instance}`, writers);
   }
 }
 
 /** One message for each instance whose clients are unknown. */
-export const unknownClients = (all: readonly OldClients[]): string[] =>
+export const describeUnknownClients = (all: readonly OldClients[]): string[] =>
   all.flatMap(({ instance, unknown }) =>
     unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],
   );

@@ -7,36 +7,36 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { Context } from '../../shared/context.ts';
 import { checkNetwork } from './check/network.ts';
-import { configuredParts, listInvariants } from './parts.ts';
+import { listConfiguredParts, listInvariants } from './parts.ts';
 import { PositionUnread, surveyParts } from './survey-parts.ts';
 
 /** What the plan restores does not fit with nodes that stay as they are. */
 export const NetworkWouldFork = defineError(
   'NetworkWouldFork',
   'refused',
-  (node: string, set: string, misfits: readonly string[]) => [
-    `the network would fork with ${node} from ${set}: ${misfits.join('; ')}`,
+  (node: string, set: string, conflicts: readonly string[]) => [
+    `the network would fork with ${node} from ${set}: ${conflicts.join('; ')}`,
     `Make a plan for all nodes with \`ledgerhold restore plan --lost ${node}\`. Nothing was changed.`,
   ],
 );
 
 /** A restored component that does not fit with one that stays. */
-export interface Misfit {
+export interface NodeConflict {
   readonly text: string;
   /** False if only times could be compared, or only a set of the other component. */
-  readonly isProved: boolean;
+  readonly isCertain: boolean;
 }
 
 /**
  * Compares what a plan restores with the databases that it leaves as they are. Warns about those that do not answer, and
  * compares their newest usable sets instead.
  */
-export async function misfitsOf(
+export async function findNodeConflicts(
   ctx: Context,
   planned: PlannedChoices,
   verify: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
-): Promise<Misfit[]> {
-  const configured = configuredParts(ctx);
+): Promise<NodeConflict[]> {
+  const configured = listConfiguredParts(ctx);
   const invariants = listInvariants(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
   const affected = listAffectedParts(configured, invariants, moved);
@@ -54,7 +54,7 @@ export async function misfitsOf(
     states.findIndex(({ choice, against }) =>
       moved.has(id) ? 'set' in choice && choice.set === findPlannedName(id, planned) : against === undefined,
     );
-  return buildLinks(all, invariants).flatMap(({ lower, upper, findConflict }): Misfit[] => {
+  return buildLinks(all, invariants).flatMap(({ lower, upper, findConflict }): NodeConflict[] => {
     const reader = all[lower];
     const source = all[upper];
     if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
@@ -70,7 +70,7 @@ export async function misfitsOf(
     return [
       {
         text: `${restored.id}: ${describeStateConflict(found, side, name)}`,
-        isProved: !unread.has(other.id) && isCertainConflict(found, side),
+        isCertain: !unread.has(other.id) && isCertainConflict(found, side),
       },
     ];
   });
@@ -86,7 +86,7 @@ const isCertainConflict = ({ kind }: StateConflict, side: 'lower' | 'upper'): bo
  * Lists the pairs that would fork after a restore is undone. Only warns if they cannot be compared, because the
  * databases are already renamed.
  */
-export async function forksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
+export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
   const { node, set, components } = plan;
   const choice = { kind: 'set', set } as const;
   const parts = components.map(({ component, role }) => {

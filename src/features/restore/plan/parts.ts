@@ -11,12 +11,12 @@ import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { positionsOf } from '../../backup/capture/positions.ts';
+import { createPositionReader } from '../../backup/capture/positions.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type AgeLimit } from './network/stored-sets.ts';
-import { prepareStopped } from './prepare-stopped.ts';
+import { prepareStoppedNode } from './prepare-stopped.ts';
 
 /** A database of a node in the config. */
 export interface ConfiguredPart extends PartRef {
@@ -26,7 +26,7 @@ export interface ConfiguredPart extends PartRef {
 }
 
 /** The databases of all nodes whose ledger compares positions. */
-export const configuredParts = ({ config }: LoadedConfig): ConfiguredPart[] =>
+export const listConfiguredParts = ({ config }: LoadedConfig): ConfiguredPart[] =>
   config.nodes.flatMap((node) => {
     if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
     return Object.entries(node.components).map(([component, { role = component, reads }]) => {
@@ -72,14 +72,14 @@ export const readAgeLimit = (node: SetNode): AgeLimit => ({
 });
 
 /** Resolves a node's databases, even if it is stopped: names then come from its newest manifest. */
-export async function prepareStoppedNode(ctx: LoadedConfig, node: SetNode, vault: Vault): Promise<PreparedNode> {
+export async function prepareNodeAtNewestSet(ctx: LoadedConfig, node: SetNode, vault: Vault): Promise<PreparedNode> {
   const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch(
     (error: unknown) => {
       if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
       throw error;
     },
   );
-  return (await prepareStopped(ctx, node, vault, newest)).node;
+  return (await prepareStoppedNode(ctx, node, vault, newest)).node;
 }
 
 /** Runs queries in one database snapshot. Rejects with a subclass of `CaptureFailed`. */
@@ -102,5 +102,5 @@ export function readCurrentPosition(
   { protocol, node }: Pick<PreparedNode, 'protocol' | 'node'>,
   query: QueryFacts,
 ): Promise<Reading> {
-  return positionsOf(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(query);
+  return createPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(query);
 }

@@ -19,14 +19,14 @@ import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
-import { askedOr } from '../../backup/in-progress.ts';
-import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ConfiguredPart } from './parts.ts';
-import { lookAtLog } from './rds.ts';
-import { archivedServer, archiveOf, serverKey } from './wal/servers.ts';
+import { readRdsWindow } from './rds.ts';
+import { findArchivedServer, getServerKey, readServerArchive } from './wal/servers.ts';
 
 export interface PointOptions {
   /** A time, or `latest`. */
@@ -114,7 +114,7 @@ export const mapPointsByComponent = (
 function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> {
   return new Map(
     parts.flatMap(({ id, node, component, config }) => {
-      const source = snapshotSources(config).find((each) => each.component === component);
+      const source = listRdsSources(config).find((each) => each.component === component);
       return source === undefined ? [] : [[id, `${node} ${source.kind} ${source.id}`] as const];
     }),
   );
@@ -128,9 +128,9 @@ async function readSharedLog(
   const id = parts.map((part) => part.id).join(' and ');
   const [part] = parts;
   const now = ctx.clock.now().getTime();
-  const archived = part && archivedServer(part.config.components, part.component);
+  const archived = part && findArchivedServer(part.config.components, part.component);
   if (part !== undefined && archived !== undefined) {
-    const [archive, clock] = await Promise.all([archiveOf(ctx, archived), measureServerClock(ctx, part)]);
+    const [archive, clock] = await Promise.all([readServerArchive(ctx, archived), measureServerClock(ctx, part)]);
     for (const repo of archive.unusable)
       ctx.report({ type: 'warning', message: `${id}: pgBackRest cannot restore from ${repo}, so it is left out` });
     const planServer = async (at: number): Promise<SelfHostedServer> => ({
@@ -142,9 +142,9 @@ async function readSharedLog(
     // A window's `to` is exclusive, and an archive span's is inclusive.
     const spans = archive.spans.map(({ from, to }) => ({ from, to: to + 1 }));
     const window = { from: Math.min(...spans.map(({ from }) => from)), to: archive.to + 1, now, spans };
-    return { id, parts, source: serverKey(archived), planServer, window, clock };
+    return { id, parts, source: getServerKey(archived), planServer, window, clock };
   }
-  const source = part && snapshotSources(part.config).find(({ component }) => component === part.component);
+  const source = part && listRdsSources(part.config).find(({ component }) => component === part.component);
   if (source === undefined) return { id, why: 'neither RDS nor pgBackRest has its log' };
   const window = await readLogWindow(source, ctx.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
@@ -171,8 +171,8 @@ async function measureServerClock(ctx: Context, part: ConfiguredPart): Promise<C
 export const mapArchivedServers = (parts: readonly ConfiguredPart[]): ReadonlyMap<string, string> =>
   new Map(
     parts.flatMap(({ id, config, component }) => {
-      const server = archivedServer(config.components, component);
-      return server === undefined ? [] : [[id, serverKey(server)] as const];
+      const server = findArchivedServer(config.components, component);
+      return server === undefined ? [] : [[id, getServerKey(server)] as const];
     }),
   );
 
@@ -182,7 +182,7 @@ export async function readLogWindow(
   region: string | undefined,
 ): Promise<LogWindow | string> {
   try {
-    return (await lookAtLog({ kind, id, region })) ?? `RDS keeps no log of ${id}`;
+    return (await readRdsWindow({ kind, id, region })) ?? `RDS keeps no log of ${id}`;
   } catch (error) {
     if (error instanceof SourceUnusable) return error.message;
     throw error;
@@ -198,20 +198,20 @@ export function timeOf(text: string, timeZone: string): Date {
 }
 
 /** Measures how many seconds each component's log is behind. Only for databases with a log in RDS or in an archive. */
-export async function behindByLog(
+export async function measureLogLag(
   ctx: Context,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
-  return askedOr(async () => {
+  return queryWithFallback(async () => {
     const behind: Record<string, number> = {};
-    for (const source of snapshotSources(node)) {
+    for (const source of listRdsSources(node)) {
       const found = await readLogWindow(source, ctx.config.aws?.region);
       if (typeof found !== 'string') behind[source.component] = Math.round((found.now - found.to) / 1000);
     }
     for (const component of Object.keys(node.components)) {
-      const server = archivedServer(node.components, component);
+      const server = findArchivedServer(node.components, component);
       if (server === undefined) continue;
-      const { to } = await archiveOf(ctx, server);
+      const { to } = await readServerArchive(ctx, server);
       behind[component] = Math.max(0, Math.round((ctx.clock.now().getTime() - to) / 1000));
     }
     return behind;

@@ -12,7 +12,7 @@ import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
  * Like `prepareNode`, for a node that may be stopped. If the deployment does not answer (`silent`), the databases are those
  * that the set was captured from.
  */
-export async function prepareStopped(
+export async function prepareStoppedNode(
   loaded: LoadedConfig,
   node: AnyNode,
   vault: Vault,

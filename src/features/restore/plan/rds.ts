@@ -6,31 +6,31 @@ import type { Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import { pause } from '../../../local/timers.ts';
-import { snapshotSources } from '../../backup/snapshot-sources.ts';
+import { listRdsSources } from '../../backup/snapshot-sources.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, resolvePostgresSource } from '../../shared/nodes.ts';
-import { rdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
+import { listRdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
 import type { ConfiguredPart } from './parts.ts';
 
 /** Opens RDS in the Region of the plan's snapshots. */
-export async function copiesFor(plan: RestorePlan): Promise<SnapshotCopies> {
-  const [arn = ''] = rdsTargets(plan).map(([, { snapshot }]) => snapshot.arn);
+export async function openPlanSnapshotCopies(plan: RestorePlan): Promise<SnapshotCopies> {
+  const [arn = ''] = listRdsTargets(plan).map(([, { snapshot }]) => snapshot.arn);
   const { openSnapshotCopies } = await import('../../../aws/snapshots/open.ts');
   return openSnapshotCopies(arn.split(':')[3]);
 }
 
 /** Loads the AWS SDK only for databases in RDS. */
-export const lookAtLog: ReadLogWindow = async (source) =>
+export const readRdsWindow: ReadLogWindow = async (source) =>
   (await import('../../../aws/snapshots/open.ts')).readRdsLogWindow(source);
 
 /** The ports for a restore of snapshots. */
-export function snapshotPorts(
+export function createSnapshotPorts(
   ctx: Context,
   { node }: PreparedNode,
 ): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
   return {
-    lookAtLog,
+    lookAtLog: readRdsWindow,
     pause: (seconds, signal = ctx.signal) => pause(seconds, signal),
     ask: async (component, at, queries): Promise<Facts | undefined> => {
       const positions = node.components[ComponentName.parse(component)]?.positions;
@@ -60,8 +60,8 @@ export async function reachInRds(
 ): Promise<Reached | string> {
   const positions = config.components[component]?.positions;
   if (positions === undefined) return `${id} is in RDS, and the config has no \`positions\` with which to read it`;
-  const [, target] = restore === undefined ? [] : (rdsTargets(restore).find(([name]) => name === component) ?? []);
-  const [own] = snapshotSources(config).filter((each) => each.component === component);
+  const [, target] = restore === undefined ? [] : (listRdsTargets(restore).find(([name]) => name === component) ?? []);
+  const [own] = listRdsSources(config).filter((each) => each.component === component);
   const kind = target?.snapshot.kind ?? own?.kind ?? 'instance';
   const name = target?.beside ?? own?.id ?? '';
   const { openSnapshotCopies } = await import('../../../aws/snapshots/open.ts');

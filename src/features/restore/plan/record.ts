@@ -23,14 +23,14 @@ import type { Promoted } from './failover/check.ts';
  * Records in the vault that a plan was applied or undone, unless that is recorded already. Only warns if this fails:
  * the databases have changed by then.
  */
-export async function keepRestore(
+export async function tryRecordRestore(
   ctx: Context,
   vault: Vault,
   plan: RestorePlan,
   { by = ctx.actor, ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
   try {
-    const newest = await newestAbout(vault, plan.node, done.databases);
+    const newest = await findNewestEntry(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
     const at = Instant.parse(ctx.clock.now().toISOString());
     await recordRestore(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
@@ -40,7 +40,7 @@ export async function keepRestore(
 }
 
 /** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */
-async function newestAbout(
+async function findNewestEntry(
   vault: Vault,
   node: NodeName,
   databases: RestoreEntry['databases'] = [],
@@ -67,7 +67,7 @@ interface RecordedPart {
 }
 
 /** Records the servers that a person has restored from their archived logs. */
-export async function keepServers(ctx: Context, plan: NetworkPlan): Promise<void> {
+export async function recordRestoredServers(ctx: Context, plan: NetworkPlan): Promise<void> {
   const at = ctx.clock.now().getTime();
   const restored = plan.parts.flatMap(({ node, component, choice }) =>
     choice.kind === 'time' && choice.set === undefined
@@ -78,11 +78,15 @@ export async function keepServers(ctx: Context, plan: NetworkPlan): Promise<void
 }
 
 /** Records the standbys that have taken over, because they may be missing events. */
-export async function keepFailover(ctx: Context, plan: FailoverPlan, promoted: readonly Promoted[]): Promise<void> {
-  const setBack = promoted.flatMap(({ node, component, at, has }) =>
+export async function recordPromotedStandbys(
+  ctx: Context,
+  plan: FailoverPlan,
+  promoted: readonly Promoted[],
+): Promise<void> {
+  const parts = promoted.flatMap(({ node, component, at, has }) =>
     has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
   );
-  await recordOnce(ctx, ctx, plan, 'restored', setBack);
+  await recordOnce(ctx, ctx, plan, 'restored', parts);
 }
 
 /** Records the readers that are consistent with a restored source. Otherwise their later snapshots would count as undone. */
@@ -112,7 +116,7 @@ async function recordOnce(
   try {
     const vault = await openWritableVault(loaded.config.vault, loaded.path);
     for (const [node, parts] of Map.groupBy(all, (each) => each.node)) {
-      const recorded = await recordedFor(vault, node, digest, act);
+      const recorded = await listRecordedComponents(vault, node, digest, act);
       const missing = parts.filter(({ database }) => !recorded.has(database.component));
       if (missing.length === 0) continue;
       const newest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
@@ -136,7 +140,7 @@ async function recordOnce(
 }
 
 /** The components that a plan has an entry for. */
-async function recordedFor(
+async function listRecordedComponents(
   vault: Vault,
   node: NodeName,
   digest: string,

@@ -4,7 +4,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
-export async function restoreSources(
+export async function resolveRestoreSources(
   { secrets }: LoadedConfig,
   { node, databases }: PreparedNode,
 ): Promise<ReadonlyMap<string, PostgresSource>> {
@@ -14,7 +14,7 @@ export async function restoreSources(
     if (postgres?.superuser === undefined || source === undefined) continue;
     const { superuser } = postgres;
     const url = typeof superuser === 'string' ? superuser : await readSecret(superuser, secrets);
-    sources.set(component, { ...source, url: asUserOf(source.url, url) });
+    sources.set(component, { ...source, url: withCredentials(source.url, url) });
   }
   return sources;
 }
@@ -22,5 +22,5 @@ export async function restoreSources(
 const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
 
 /** `url` with the user and password of `other`. */
-const asUserOf = (url: string, other: string): string =>
+const withCredentials = (url: string, other: string): string =>
   url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(other)?.[2] ?? ''}@`);

@@ -8,7 +8,7 @@ import { readRestoreEntries } from '../../../vault/restores.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { restoresOn } from '../apply/marks.ts';
+import { listCompletedRestores } from '../apply/marks.ts';
 import {
   type AssessedParts,
   addSetStates,
@@ -121,7 +121,7 @@ async function readCurrentState(
   // An RDS database is not queried: it is compared by time only.
   if (source === undefined) return { states: isLost ? [] : [stay] };
   try {
-    const marks = await restoresOn(source, { environment });
+    const marks = await listCompletedRestores(source, { environment });
     const restored = marks.flatMap(({ set, artifact, at }) => {
       const artifacts = sets.find(({ candidate }) => candidate.id === set)?.ends.get(part.component)?.artifacts;
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];

@@ -7,7 +7,7 @@ export const TOLERANCE_OPTION = [
 ] as const;
 
 /** Parses a duration such as `90 seconds` into seconds. */
-export function toleranceOf(text: string | undefined): number | undefined {
+export function parseTolerance(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const seconds = Seconds.safeParse(text);
   if (seconds.success) return seconds.data;
@@ -15,5 +15,5 @@ export function toleranceOf(text: string | undefined): number | undefined {
 }
 
 /** How long a wait lasts after the old node's stop. The tolerance does not apply to a wait of 0 seconds. */
-export const secondsOf = ({ seconds }: { readonly seconds: number }, tolerance: number | undefined): number =>
+export const getWaitSeconds = ({ seconds }: { readonly seconds: number }, tolerance: number | undefined): number =>
   seconds === 0 ? 0 : (tolerance ?? seconds);

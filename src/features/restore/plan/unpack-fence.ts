@@ -25,41 +25,49 @@ export async function fenceUnpacking(ctx: VaultContext, unpacking: Unpacking): P
   const { set, component, to, statement } = unpacking;
   const { node, seq, protocol } = set.manifest.value;
   if (getSetLedger(protocol).fence === undefined) return;
-  const { state, seen, missing } = await evidenceFor(ctx, unpacking);
+  const { state, seen, missing } = await inspectOldNode(ctx, unpacking);
   if (state === 'active') throw new OldNodeActive(node, seen);
   if (state === 'unproved' && statement === undefined) throw new FenceMissing(node, missing);
   await recordTakeover(await ctx.openVault(), {
     node,
     seq,
     at: Instant.parse(ctx.clock.now().toISOString()),
-    to: placeOf(to),
+    to: formatFolderAddress(to),
     seen: [...seen],
     ...(statement && { statement }),
   });
   ctx.report({ type: 'progress', message: `${component} has the keys of ${node}: start it only once` });
 }
 
-async function evidenceFor(ctx: VaultContext, { set, component, to }: Unpacking): Promise<FenceEvidence> {
+async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacking): Promise<FenceEvidence> {
   const { node: name, protocol } = set.manifest.value;
   const loaded = ctx.findConfig();
   const node = loaded?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
   const { start, end } = set.proof.receipts.get(component) ?? {};
   const reading = end?.value.reading;
-  const look = getSetLedger(protocol).fence?.inspectBeforeStart;
-  if (loaded === undefined || node === undefined || !('maxSpread' in node) || look === undefined || start === undefined)
+  const inspect = getSetLedger(protocol).fence?.inspectBeforeStart;
+  if (
+    loaded === undefined ||
+    node === undefined ||
+    !('maxSpread' in node) ||
+    inspect === undefined ||
+    start === undefined
+  )
     return UNPROVED;
   if (end === undefined || reading?.status !== 'known' || reading.identity === null) return UNPROVED;
   const takeover = await readNewestTakeover(await ctx.openVault(), name);
   const heir =
-    takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== placeOf(to) ? takeover.to : undefined;
+    takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== formatFolderAddress(to)
+      ? takeover.to
+      : undefined;
   const old: OldNode = { identity: reading.identity, at: start.value.source.at, ...(heir !== undefined && { heir }) };
-  return await look(
+  return await inspect(
     node,
     old,
     createNodePorts(loaded, () => ctx.clock.now(), ctx.signal),
   );
 }
 
-const placeOf = (folder: string): string => `${hostname()}:${folder}`;
+const formatFolderAddress = (folder: string): string => `${hostname()}:${folder}`;
 
 const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };

@@ -20,10 +20,10 @@ import { readDocument } from '../../../vault/documents.ts';
 import { getManifestKey } from '../../../vault/layout.ts';
 import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
-import { deploymentOf } from '../../backup/chain/on-aws.ts';
-import { workflowDefinition } from '../../backup/run-backup.ts';
-import { keepOf } from '../../backup/snapshot-budget.ts';
-import { snapshotSources } from '../../backup/snapshot-sources.ts';
+import { findChainDeployment } from '../../backup/chain/on-aws.ts';
+import { readWorkflowDefinition } from '../../backup/run-backup.ts';
+import { getNodeRetention } from '../../backup/snapshot-budget.ts';
+import { listRdsSources } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -82,8 +82,8 @@ export async function estimateNetworkCost(
   const secondRegion = config.secondVault?.s3 !== undefined;
   const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
   const load = { nodes: loads, chains: chainLoads, deployed, s3: s3 !== undefined, secondRegion };
-  const backup = parseAllowedMachine(await workflowDefinition('backup'));
-  const chain = parseAllowedMachine(await workflowDefinition('chain'));
+  const backup = parseAllowedMachine(await readWorkflowDefinition('backup'));
+  const chain = parseAllowedMachine(await readWorkflowDefinition('chain'));
   const cost = estimateMonthlyCost({ backup, chain }, load, prices);
   const members = await estimateMemberCosts({ config, region }, vault, overrides);
   if (members.length > 0) for (const text of listMemberAssumptions()) assumptions.add(text);
@@ -100,7 +100,7 @@ async function estimateNodeLoad(
   const newest = await readNewestSet(vault, node.name);
   const onAws = runsOnAws(config, node);
   const databases = Object.values(node.components);
-  const snapshots = new Set(snapshotSources(node).map(formatRdsAddress)).size;
+  const snapshots = new Set(listRdsSources(node).map(formatRdsAddress)).size;
   const dumped = databases.filter(({ postgres }) => postgres !== undefined).length;
   const references = newest === undefined ? [] : await readSnapshotReferences(vault, newest);
   const sizes = references.map(({ allocatedGibibytes }) => allocatedGibibytes);
@@ -131,7 +131,7 @@ async function estimateChainLoad(
   assume: (text: string) => void,
 ): Promise<ChainLoad> {
   const { history, newest } = await measureChain(vault, node.name);
-  const onAws = deploymentOf(config, node) !== undefined;
+  const onAws = findChainDeployment(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
   const { bytesPerSecond } = CHAIN_ASSUMPTIONS;
   assume(
@@ -170,7 +170,7 @@ function countRetainedSets(
   everySeconds: number,
   assume: (text: string) => void,
 ): number {
-  const maxSets = countMaxSets(everySeconds, keepOf(config, node));
+  const maxSets = countMaxSets(everySeconds, getNodeRetention(config, node));
   if (Number.isFinite(maxSets)) return maxSets;
   assume('one month of sets: without `retention` nothing is removed, and each month adds as many');
   return (30 * 86_400) / everySeconds;

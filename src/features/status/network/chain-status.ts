@@ -5,10 +5,10 @@ import { REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
 import { getIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readCurrentSettings } from '../../../vault/chain/settings.ts';
-import { type ChainStanding, chainStandingOf } from '../../backup/chain/standing.ts';
+import { type ChainBackupStatus, readChainBackupStatus } from '../../backup/chain/status.ts';
 import { getAgeSeconds, isOverdue } from './overdue.ts';
 
-export interface ChainStatus extends ChainStanding {
+export interface ChainStatus extends ChainBackupStatus {
   readonly everySeconds: number;
   readonly enabled: boolean;
   readonly overdue: boolean;
@@ -25,7 +25,7 @@ export async function readChainStatus(
   { now, configuredAt }: { readonly now: Date; readonly configuredAt: Date },
 ): Promise<ChainStatus> {
   const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
-  const stored = await chainStandingOf(vault, node.name, now);
+  const stored = await readChainBackupStatus(vault, node.name, now);
   const { last, recoveryPoint } = stored;
   const schedule = { enabled: settings.enabled, everySeconds: getIntervalSeconds(settings) };
   return {

@@ -2,21 +2,21 @@ import type { SetNode } from '../../../config/nodes.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
-import { upgradeSinceSet } from '../../backup/synchronizer.ts';
-import { leftOnServers } from '../../restore/plan/left-databases.ts';
-import { behindByLog } from '../../restore/plan/points.ts';
+import { queryLeftoverDatabases } from '../../restore/plan/leftover-databases.ts';
+import { measureLogLag } from '../../restore/plan/points.ts';
 import { withCache } from '../../shared/cache.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledger-ports.ts';
+import { describeUpgradeSinceSet } from '../../shared/network-upgrade.ts';
 
 /** The part of a node's status that comes from its database servers, RDS and its network instead of the vault. */
 export interface ExternalState {
   /** Databases that restores have left on the node's servers, or why the servers could not be queried. */
-  readonly leftDatabases: Awaited<ReturnType<typeof leftOnServers>>;
+  readonly leftDatabases: Awaited<ReturnType<typeof queryLeftoverDatabases>>;
   /** The nodes that have this node's keys, if there are several. */
   readonly holders?: readonly Holder[];
   /** By component: the seconds that its archived transaction log is behind, or why that could not be queried. */
-  readonly logLag?: Awaited<ReturnType<typeof behindByLog>>;
+  readonly logLag?: Awaited<ReturnType<typeof measureLogLag>>;
   /** Describes an upgrade of the network's synchronizer since the newest set. */
   readonly upgraded?: string | undefined;
 }
@@ -37,13 +37,13 @@ async function readExternalState(
   node: SetNode,
   last: StoredManifest | undefined,
 ): Promise<ExternalState> {
-  const leftDatabases = await leftOnServers(ctx, await ctx.openVault(), last);
+  const leftDatabases = await queryLeftoverDatabases(ctx, await ctx.openVault(), last);
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const holders = (await getSetLedger(node.protocol).fence?.listKeyHolders?.(node, ports)) ?? [];
   return {
     leftDatabases,
     ...(holders.length > 0 && { holders }),
-    ...(last && { logLag: await behindByLog(ctx, node) }),
-    ...(last && { upgraded: await upgradeSinceSet(node, last.value, ctx.signal) }),
+    ...(last && { logLag: await measureLogLag(ctx, node) }),
+    ...(last && { upgraded: await describeUpgradeSinceSet(node, last.value, ctx.signal) }),
   };
 }

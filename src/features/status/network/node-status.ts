@@ -8,28 +8,28 @@ import type { Config } from '../../../config/schema.ts';
 import type { Executions } from '../../../core/executions.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { executionsOfAll } from '../../backup/deployment.ts';
 import {
-  askedOr,
-  type InProgress,
-  inProgressOf,
-  type Live,
-  liveExecutions,
-  withoutGone,
+  listRunningExecutions,
+  markStoppedRunsFailed,
+  queryWithFallback,
+  type RunningExecutions,
+  type RunProgress,
+  readRunProgress,
 } from '../../backup/in-progress.ts';
-import { type Standing, standingOf } from '../../backup/standing.ts';
+import { type NodeBackupStatus, readNodeBackupStatus } from '../../backup/node-status.ts';
+import { openAllExecutions } from '../../backup/open-executions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { ExternalState, ExternalStateReader } from './external-state.ts';
 import { getAgeSeconds, isOverdue } from './overdue.ts';
 
 /** The status of a node that is backed up in sets. */
-export interface NodeStatus extends Standing, ExternalState {
+export interface NodeStatus extends NodeBackupStatus, ExternalState {
   readonly everySeconds: number;
   readonly enabled: boolean;
   readonly overdue: boolean;
   /** By component: the seconds since its newest capture started. */
   readonly rpoSeconds: Readonly<Record<string, number>>;
-  readonly inProgress: InProgress | undefined;
+  readonly inProgress: RunProgress | undefined;
   /** The age of the newest set. */
   readonly age?: SetAge;
   /** The error for which Step Functions could not be queried. */
@@ -66,17 +66,20 @@ export async function readNodeStatuses(
 /** What Step Functions reports. Empty if no node is backed up on AWS. */
 interface AwsExecutions {
   readonly client?: Executions;
-  readonly running?: Live | undefined;
+  readonly running?: RunningExecutions | undefined;
   readonly error?: string | undefined;
 }
 
 async function queryExecutions(config: Config): Promise<AwsExecutions> {
   const deployed = config.nodes.filter((node) => runsOnAws(config, node)).map(({ name }) => name);
-  const clients = deployed.length === 0 ? [] : await executionsOfAll(config, deployed);
+  const clients = deployed.length === 0 ? [] : await openAllExecutions(config, deployed);
   // Any of the clients can describe any execution, by its id.
   const [client] = clients;
   if (client === undefined) return {};
-  const { answer, unasked } = await askedOr<Live | undefined>(() => liveExecutions(clients), undefined);
+  const { answer, unasked } = await queryWithFallback<RunningExecutions | undefined>(
+    () => listRunningExecutions(clients),
+    undefined,
+  );
   return { client, running: answer, error: unasked };
 }
 
@@ -86,22 +89,22 @@ async function readRuns(
   node: SetNode,
   { client, running, error }: AwsExecutions,
   now: Date,
-): Promise<Standing & Pick<NodeStatus, 'inProgress' | 'executionsError'>> {
-  const stored = await standingOf(vault, node.name, now);
+): Promise<NodeBackupStatus & Pick<NodeStatus, 'inProgress' | 'executionsError'>> {
+  const stored = await readNodeBackupStatus(vault, node.name, now);
   const corrected =
     running === undefined || client === undefined
       ? stored
-      : (await askedOr(() => withoutGone(stored, running, client), stored)).answer;
-  const progress = await askedOr(
-    () => inProgressOf(vault, corrected, running ?? [], client),
-    await inProgressOf(vault, corrected, [], undefined),
+      : (await queryWithFallback(() => markStoppedRunsFailed(stored, running, client), stored)).answer;
+  const progress = await queryWithFallback(
+    () => readRunProgress(vault, corrected, running ?? [], client),
+    await readRunProgress(vault, corrected, [], undefined),
   );
   const executionsError = error ?? progress.unasked;
   return { ...corrected, inProgress: progress.answer, ...(executionsError !== undefined && { executionsError }) };
 }
 
 /** When the newest set's oldest capture started. Changes after that time may be missing from the set. */
-const getOldestCaptureTime = ({ last, capturedAt }: Standing): string =>
+const getOldestCaptureTime = ({ last, capturedAt }: NodeBackupStatus): string =>
   Object.values(capturedAt).reduce(
     (oldest, at) => (Date.parse(at) < Date.parse(oldest) ? at : oldest),
     last?.value.sealedAt ?? '',

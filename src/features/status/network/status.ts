@@ -5,10 +5,10 @@ import type { Vault } from '../../../core/vault.ts';
 import { readVaultFormat } from '../../../vault/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import { haltOf } from '../../backup/halts.ts';
+import { findHaltError } from '../../backup/halted-nodes.ts';
 import { listSourceWarnings } from '../../backup/source-addresses.ts';
-import { isOff } from '../../members/deliver-now.ts';
-import { lookAtMembers } from '../../members/look.ts';
+import { isMemberDisabled } from '../../members/local-delivery.ts';
+import { readMembersOverview } from '../../members/overview.ts';
 import type { Context } from '../../shared/context.ts';
 import { listKeyWarnings } from '../../shared/signing-keys.ts';
 import { type ChainStatus, listChainWarnings, readChainStatus } from './chain-status.ts';
@@ -48,7 +48,7 @@ export async function readNetworkStatus(
   const times = { now, configuredAt };
   const nodes = await readNodeStatuses(ctx, times, readExternalState);
   const chains = await Promise.all(config.nodes.filter(isChainNode).map((node) => readChainStatus(vault, node, times)));
-  const { statuses, unreadable, lost } = await lookAtMembers(vault);
+  const { statuses, unreadable, lost } = await readMembersOverview(vault);
   return {
     status: unreadable.length + lost.length > 0 ? 'DAMAGED' : summarizeBackups([...nodes, ...chains]),
     network: config.network,
@@ -56,7 +56,7 @@ export async function readNetworkStatus(
     now,
     nodes,
     chains,
-    members: statuses.map((status) => ({ status, isDisabled: isOff({ loaded: ctx }, status.member) })),
+    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled({ loaded: ctx }, status.member) })),
     unreadableMembers: unreadable,
     unknownProgress: lost,
     warnings: [
@@ -77,7 +77,7 @@ function summarizeBackups(backups: readonly (NodeStatus | ChainStatus)[]): Netwo
 
 /** Warns of nodes that are down because a backup on this machine has stopped them. */
 async function listStoppedNodeWarnings(ctx: Context): Promise<string[]> {
-  const halts = await Promise.all(ctx.config.nodes.map(({ name }) => haltOf(ctx, name)));
+  const halts = await Promise.all(ctx.config.nodes.map(({ name }) => findHaltError(ctx, name)));
   return halts.flatMap((halt) => (halt === undefined ? [] : [`${halt.message}. ${halt.remedy}`]));
 }
 

@@ -10,14 +10,19 @@ import { describeSnapshotCall } from '../../../protocols/volumes.ts';
 import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
 import type { Dumper } from '../../backup/capture/database-capture.ts';
-import { databaseVolumes, maxGapHours, ownSnapshots, ownVolumes } from '../../backup/own-snapshots.ts';
-import { keepOf } from '../../backup/snapshot-budget.ts';
-import { snapshotCall, snapshotSources } from '../../backup/snapshot-sources.ts';
-import { standingOf } from '../../backup/standing.ts';
-import { warningsOf } from '../../backup/warnings.ts';
-import { archivedServer } from '../../restore/plan/wal/servers.ts';
-import { windowWarning } from '../../restore/plan/wal/window.ts';
+import { readNodeBackupStatus } from '../../backup/node-status.ts';
+import { getNodeRetention } from '../../backup/snapshot-budget.ts';
+import { describeRdsSnapshotCall, listRdsSources } from '../../backup/snapshot-sources.ts';
+import { listBackupWarnings } from '../../backup/warnings.ts';
+import { findArchivedServer } from '../../restore/plan/wal/servers.ts';
+import { describeSlowRun } from '../../restore/plan/wal/slow-runs.ts';
 import type { Context } from '../../shared/context.ts';
+import {
+  getDatabaseVolumes,
+  getMaxGapHours,
+  listRdsSnapshots,
+  openVolumeJanitor,
+} from '../../shared/node-snapshots.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 
@@ -53,12 +58,12 @@ export async function planNodeBackup(
 ): Promise<NodeBackupPlan> {
   const prepared = await prepareNode(ctx, anyNode);
   const { node } = prepared;
-  const keep = keepOf(ctx.config, node);
+  const keep = getNodeRetention(ctx.config, node);
   const retention = await previewRetention(ctx, vault, node.name, keep);
   const everySeconds = getIntervalSeconds(node);
   const isDumped = prepared.databases.size > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
   const durationWarning = isDumped
-    ? windowWarning(await standingOf(vault, node.name, ctx.clock.now()), everySeconds)
+    ? describeSlowRun(await readNodeBackupStatus(vault, node.name, ctx.clock.now()), everySeconds)
     : undefined;
   return {
     prepared,
@@ -66,12 +71,14 @@ export async function planNodeBackup(
     everySeconds,
     calls: describeCaptureCalls(prepared, dumper),
     logs: {
-      rds: snapshotSources(node).map(({ component }) => component),
-      pgBackRest: Object.keys(node.components).filter((each) => archivedServer(node.components, each) !== undefined),
+      rds: listRdsSources(node).map(({ component }) => component),
+      pgBackRest: Object.keys(node.components).filter(
+        (each) => findArchivedServer(node.components, each) !== undefined,
+      ),
     },
     ...('sets' in retention && { retention: retention.sets.map(toRetentionDecision) }),
     warnings: [
-      ...(await warningsOf(ctx, prepared, vault)),
+      ...(await listBackupWarnings(ctx, prepared, vault)),
       ...('refused' in retention ? [retention.refused] : []),
       ...(durationWarning === undefined ? [] : [durationWarning]),
     ],
@@ -90,8 +97,8 @@ async function previewRetention(
   const { timeZone } = ctx.config;
   const publicKeys = await readConfigPublicKeys(ctx);
   try {
-    const snapshots = await ownSnapshots(ctx.config, node);
-    const volumes = await (await ownVolumes(ctx, ctx.config, node))?.list(node);
+    const snapshots = await listRdsSnapshots(ctx.config, node);
+    const volumes = await (await openVolumeJanitor(ctx, ctx.config, node))?.list(node);
     return await planRetention({
       vault,
       node,
@@ -99,7 +106,7 @@ async function previewRetention(
       timeZone,
       publicKeys,
       now,
-      maxGapHours,
+      maxGapHours: getMaxGapHours,
       ...(snapshots && { snapshots }),
       ...(volumes && { volumes }),
     });
@@ -123,17 +130,17 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   const calls = new Map<string, string>();
   const stopsWriters = getSetLedger(node.protocol).writers?.(node) !== undefined;
   const moment = stopsWriters ? ', from a snapshot while its writers are stopped' : '';
-  for (const [component, source] of databases) calls.set(component, `${dumper.does(source)}${moment}`);
-  for (const [component, volume] of databaseVolumes(node)) {
+  for (const [component, source] of databases) calls.set(component, `${dumper.describe(source)}${moment}`);
+  for (const [component, volume] of getDatabaseVolumes(node)) {
     calls.set(component, `${describeSnapshotCall(volume)}, while its writers are stopped`);
   }
-  const sources = snapshotSources(node);
+  const sources = listRdsSources(node);
   for (const source of sources) {
     const isShared = sources.some(({ component, id }) => id === source.id && component !== source.component);
     const once = stopsWriters || isShared ? ', once for all databases there' : '';
     calls.set(
       source.component,
-      `${snapshotCall(source)}${once}${stopsWriters ? ', while its writers are stopped' : ''}`,
+      `${describeRdsSnapshotCall(source)}${once}${stopsWriters ? ', while its writers are stopped' : ''}`,
     );
   }
   for (const { component, call } of listFetchedComponents(node)) calls.set(component, call);

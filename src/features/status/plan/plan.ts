@@ -7,9 +7,9 @@ import type { Config } from '../../../config/schema.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
-import { chainStandingOf } from '../../backup/chain/standing.ts';
-import { snapshotBudgetsOf, type ToldBudget } from '../../backup/snapshot-budget.ts';
-import { vaultToCome } from '../../backup/vault-to-come.ts';
+import { readChainBackupStatus } from '../../backup/chain/status.ts';
+import { type CheckedBudget, checkSnapshotBudgets } from '../../backup/snapshot-budget.ts';
+import { undeployedVault } from '../../backup/undeployed-vault.ts';
 import { selectNodes } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { estimateNetworkCost, type MonthlyCost } from '../cost/cost.ts';
@@ -43,7 +43,7 @@ export interface BackupPlan {
   readonly signingKey: string;
   readonly nodes: readonly NodeBackupPlan[];
   readonly chains: readonly ChainBackupPlan[];
-  readonly snapshotBudgets: readonly ToldBudget[];
+  readonly snapshotBudgets: readonly CheckedBudget[];
   /** Undefined if no part of the network is on AWS. */
   readonly cost: MonthlyCost | undefined;
 }
@@ -55,7 +55,7 @@ export interface BackupPlan {
 export async function planBackups(ctx: Context, request: BackupPlanRequest = {}): Promise<BackupPlan> {
   const { config } = ctx;
   const isVaultPending = isVaultPendingDeployment(ctx.configFile, ctx.configText);
-  const vault = isVaultPending ? vaultToCome : await ctx.openVault();
+  const vault = isVaultPending ? undeployedVault : await ctx.openVault();
   const selected = selectNodes(config, request.node);
   const chains: ChainBackupPlan[] = [];
   for (const node of selected.filter(isChainNode)) chains.push(await planChainBackup(vault, node, ctx.clock.now()));
@@ -72,12 +72,12 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
     nodes,
     chains,
     cost: await estimateNetworkCost(ctx, { nodes, chains }, vault, request.prices),
-    snapshotBudgets: snapshotBudgetsOf(config),
+    snapshotBudgets: checkSnapshotBudgets(config),
   };
 }
 
 async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
-  const { last } = await chainStandingOf(vault, node.name, now);
+  const { last } = await readChainBackupStatus(vault, node.name, now);
   return { node, everySeconds: getIntervalSeconds(node), next: (last?.value.head?.number ?? -1) + 1 };
 }
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { formatCount } from '../../../core/format-count.ts';
-import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts'; import { SyncStandbyJson } from './json.ts';
+import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
@@ -14,6 +14,7 @@ import { addSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts
 import { type ListedAddress, listAddresses } from '../wallet.ts';
 import { isEncrypted, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
+import { SyncStandbyJson } from './json.ts';
 import { buildOtherNodeConfig, formatStandbyName, isAutoCombineEnabled, readNodeState } from './other-nodes.ts';
 
 /** The node and its standby. */
@@ -24,7 +25,8 @@ export interface StandbyPair {
 }
 
 export const syncStandby: LedgerCommand<MultiChainNode> = {
-  name: 'sync-standby', schema: SyncStandbyJson,
+  name: 'sync-standby',
+  schema: SyncStandbyJson,
   summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
@@ -64,9 +66,9 @@ async function syncStandbyWallet(
     `${standby} has all ${all} addresses of ${node.name}. Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
     `${describeComparison(standby, node.name, level)}.`,
   ];
-  if (unknown.length === 0) return { code: 'IN_SYNC', nouns: data, text };
+  if (unknown.length === 0) return { code: 'IN_SYNC', data: data, text };
   const missing = `It cannot subscribe to what it does not know yet: ${joinNames(unknown)}. Run this again after the next block.`;
-  return { code: 'NOT_IN_SYNC', nouns: { ...data, missing }, text: [...text, missing], ends: 'unknown' };
+  return { code: 'NOT_IN_SYNC', data: { ...data, missing }, text: [...text, missing], status: 'unknown' };
 }
 
 async function assertStandbyCaughtUp(

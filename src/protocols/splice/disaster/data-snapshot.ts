@@ -1,11 +1,12 @@
 import { toInstant } from '../../../core/names.ts';
-import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts'; import { DataSnapshotJson } from './json.ts';
+import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
 import { getValidatorApi } from './api.ts';
 import type { DumpFacts } from './dump.ts';
 import { NameRefused, TimeRefused } from './errors.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
+import { DataSnapshotJson } from './json.ts';
 import { queryNewestEvent } from './positions.ts';
 import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } from './records.ts';
 
@@ -13,7 +14,8 @@ import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } 
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
  */
 export const dataSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'data-snapshot', schema: DataSnapshotJson,
+  name: 'data-snapshot',
+  schema: DataSnapshotJson,
   summary:
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [
@@ -63,7 +65,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     };
     await records.putSigned(`${name}.json`, record);
     const data = { ...record, users: facts.users, packages: facts.packages };
-    return { code: 'SNAPSHOT_KEPT', nouns: data, text: formatSnapshotSummary(record, facts, ports) };
+    return { code: 'SNAPSHOT_KEPT', data: data, text: formatSnapshotSummary(record, facts, ports) };
   },
 };
 

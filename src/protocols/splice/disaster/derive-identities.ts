@@ -3,10 +3,11 @@ import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import { NotADump } from '../../../io/postgres/errors.ts';
-import type { DumpCommandPorts, LedgerCommand } from '../../ledger-command.ts'; import { DeriveIdentitiesJson } from './json.ts';
+import type { DumpCommandPorts, LedgerCommand } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import { NoIdentitiesInDump } from './errors.ts';
+import { DeriveIdentitiesJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
 import { parseParticipantId } from './participant-ids.ts';
 import { toSingleChunkStream } from './recover.ts';
@@ -14,7 +15,8 @@ import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-id
 
 /** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
 export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
-  name: 'derive-identities', schema: DeriveIdentitiesJson,
+  name: 'derive-identities',
+  schema: DeriveIdentitiesJson,
   summary: 'if no set has the identities: read them out of a dump of the participant’s database, for `splice recover`',
   options: [
     {
@@ -59,7 +61,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       };
       return {
         code: 'IDENTITIES_WRITTEN',
-        nouns: data,
+        data: data,
         text: formatDerivedIdentities(title, file, facts, formatRecoverCommand(node, file, ports)),
       };
     } finally {

@@ -1,5 +1,5 @@
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
-import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts'; import { PlaceSnapshotJson } from './json.ts';
+import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
   buildKubectlPrefix,
@@ -12,6 +12,7 @@ import {
   type Step,
   wrapInComposeDir,
 } from './deployment.ts';
+import { PlaceSnapshotJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
 import { describeStateTime, findNewestSnapshot, type SnapshotRecord } from './records.ts';
 
@@ -19,7 +20,8 @@ import { describeStateTime, findNewestSnapshot, type SnapshotRecord } from './re
 const DUMP_PATH = '/domain-upgrade-dump/domain_migration_dump.json';
 
 export const placeSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'place-snapshot', schema: PlaceSnapshotJson,
+  name: 'place-snapshot',
+  schema: PlaceSnapshotJson,
   summary: 'decrypt the state that data-snapshot has stored, with the steps to start the validator in the new network',
   options: [
     { flags: '--identity <file>', about: 'age identity that opens it; `kms` for what AWS KMS encrypted' },
@@ -60,7 +62,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
       '',
       ...formatSteps(steps),
     ];
-    return { code: 'SNAPSHOT_WRITTEN', nouns: data, text };
+    return { code: 'SNAPSHOT_WRITTEN', data: data, text };
   },
 };
 

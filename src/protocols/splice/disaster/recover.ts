@@ -3,7 +3,7 @@ import { describeAbsence, findIdentitiesAbsence } from '../../../core/sets/absen
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
-import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts'; import { RecoverJson } from './json.ts';
+import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
@@ -21,6 +21,7 @@ import {
   wrapInComposeDir,
 } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
+import { RecoverJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
 import {
   listReservedIds,
@@ -33,7 +34,8 @@ import { type PartyHint, resolvePartyHint } from './party-hint.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
-  name: 'recover', schema: RecoverJson,
+  name: 'recover',
+  schema: RecoverJson,
   summary: 'if no database can be restored: the steps to onboard the validator again from its identities',
   options: [
     { flags: '--identity <file>', about: 'age identity that opens the identities; `kms` for what AWS KMS encrypted' },
@@ -194,7 +196,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     '',
     ...formatSteps(steps),
   ];
-  return { code: 'READY_TO_ONBOARD', nouns: data, text };
+  return { code: 'READY_TO_ONBOARD', data, text };
 }
 
 function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {

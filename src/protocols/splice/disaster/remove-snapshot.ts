@@ -1,10 +1,12 @@
-import type { LedgerCommand } from '../../ledger-command.ts'; import { RemoveSnapshotJson } from './json.ts';
+import type { LedgerCommand } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
+import { RemoveSnapshotJson } from './json.ts';
 import { listRemovableSnapshots } from './records.ts';
 
 /** Retention never removes a data snapshot, because only the operator knows when the validator has started from it. */
 export const removeSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'remove-snapshot', schema: RemoveSnapshotJson,
+  name: 'remove-snapshot',
+  schema: RemoveSnapshotJson,
   summary: 'remove a state that data-snapshot has stored from the vault, when the validator runs again',
   options: [{ flags: '--at <time>', about: 'the confirmed time of the state', isRequired: true }],
   run: async (node, { options, records, now }) => {
@@ -20,6 +22,6 @@ export const removeSnapshot: LedgerCommand<SpliceNode> = {
         ? []
         : ['', 'Copies, with encrypted keys, are still in:', ...[...remains].map((each) => `  ${each}`)]),
     ];
-    return { code: 'SNAPSHOT_REMOVED', nouns: data, text };
+    return { code: 'SNAPSHOT_REMOVED', data: data, text };
   },
 };

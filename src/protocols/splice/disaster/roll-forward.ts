@@ -7,18 +7,20 @@ import type {
   LedgerCommandOptions,
   LedgerCommandPorts,
   LedgerCommandResult,
-} from '../../ledger-command.ts'; import { RollForwardJson } from './json.ts';
+} from '../../ledger-command.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
 import { canRollForward, fetchValidatorVersion } from './api.ts';
 import { formatSteps } from './deployment.ts';
 import { SuccessorRefused, TooOldToRollForward, WatchRefused } from './errors.ts';
+import { RollForwardJson } from './json.ts';
 import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts';
 
 /** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
 export const rollForward: LedgerCommand<SpliceNode> = {
-  name: 'roll-forward', schema: RollForwardJson,
+  name: 'roll-forward',
+  schema: RollForwardJson,
   summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
   options: [
     { flags: '--successor <id>', about: 'the new physical synchronizer, if the Scan in the config does not name it' },
@@ -54,7 +56,7 @@ interface RollForwardStatus {
 
 function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus): LedgerCommandResult {
   const { version, announced, caughtUp, successor } = found;
-  const { code, ends, message } = computeVerdict(found);
+  const { code, status: ends, message } = computeVerdict(found);
   // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
   const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
@@ -78,16 +80,16 @@ function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus):
     `  active serial  ${announced.serial}`,
     ...(steps.length === 0 ? [] : ['', ...formatSteps(steps)]),
   ];
-  return { code, nouns: data, text, ...(ends && { ends }) };
+  return { code, data: data, text, ...(ends && { status: ends }) };
 }
 
-type Verdict = Pick<LedgerCommandResult, 'code' | 'ends'> & { readonly message: string };
+type Verdict = Pick<LedgerCommandResult, 'code' | 'status'> & { readonly message: string };
 
 function computeVerdict({ announced, caughtUp, successor }: RollForwardStatus): Verdict {
   const { state, now } = caughtUp;
   if (successor === undefined) {
     return announced.isUnknown
-      ? { code: 'UNKNOWN', ends: 'unknown', message: 'it is not known whether the network has a successor.' }
+      ? { code: 'UNKNOWN', status: 'unknown', message: 'it is not known whether the network has a successor.' }
       : {
           code: 'NOT_ANNOUNCED',
           message:
@@ -97,12 +99,12 @@ function computeVerdict({ announced, caughtUp, successor }: RollForwardStatus): 
   if (now !== undefined && getSynchronizerSerial(now) >= getSynchronizerSerial(successor))
     return { code: 'ROLLED_FORWARD', message: 'it has moved to the successor already.' };
   if (state === 'unknown')
-    return { code: 'UNKNOWN', ends: 'unknown', message: 'it is not known whether its participant has caught up.' };
+    return { code: 'UNKNOWN', status: 'unknown', message: 'it is not known whether its participant has caught up.' };
   return state === 'yes'
     ? { code: 'READY', message: 'it can move to the successor.' }
     : {
         code: 'CATCHING_UP',
-        ends: 'violation',
+        status: 'violation',
         message: 'wait, and run this again: its participant still receives events.',
       };
 }

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { CaptureOrder } from '../../../../src/core/ports.ts';
 import { parseFollowedNotes } from '../../../../src/core/sets/following.ts';
 import type { Captured } from '../../../../src/core/sets/receipts.ts';
-import { afterChain, ChainNotSealed } from '../../../../src/features/backup/capture/after-chain.ts';
+import { ChainNotSealed, withChainHeadNote } from '../../../../src/features/backup/capture/after-chain.ts';
 import { verifyChainCoverage } from '../../../../src/vault/sets/verify-chain-coverage.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { CHAIN_NODE, historyWorld } from '../../../support/chain/toy-history.ts';
@@ -30,10 +30,10 @@ describe('a capture after a chain', () => {
       world.node.chain = await grown(chain, 6, branch(3, 1));
       await world.run('two');
     };
-    const { notes } = await afterChain(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
+    const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
     expect(notes).toMatchObject({ kept: 'yes' });
     expect(parseFollowedNotes(notes)).toMatchObject({ chain: 'consortium', seq: 1, block: 5, hash: chain.hashes[5] });
-    const later = await afterChain(CHAIN_NODE, world.vault, capture()).take(order, watch);
+    const later = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
     expect(parseFollowedNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
@@ -41,7 +41,7 @@ describe('a capture after a chain', () => {
     const take = async () => {
       throw new Error('it has begun');
     };
-    const refused = afterChain(CHAIN_NODE, new MemoryVault(), capture(take)).take(order, watch);
+    const refused = withChainHeadNote(CHAIN_NODE, new MemoryVault(), capture(take)).take(order, watch);
     await expect(refused).rejects.toThrow(ChainNotSealed);
   });
 });
@@ -50,7 +50,7 @@ describe('which blocks a set of payloads covers', () => {
   async function noted() {
     const world = await historyWorld(6);
     await world.run('one');
-    const { notes } = await afterChain(CHAIN_NODE, world.vault, capture()).take(order, watch);
+    const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
     return { vault: world.vault, notes };
   }
 

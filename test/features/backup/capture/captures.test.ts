@@ -4,8 +4,8 @@ import type { CaptureOrder } from '../../../../src/core/ports.ts';
 import type { Captured } from '../../../../src/core/sets/receipts.ts';
 import {
   type CaptureEvent,
+  createLocalCaptures,
   type LocalCapture,
-  localCaptures,
 } from '../../../../src/features/backup/capture/captures.ts';
 
 const order: CaptureOrder = {
@@ -39,14 +39,14 @@ function world() {
       return job.promise;
     },
   };
-  const captures = localCaptures(
+  const captures = createLocalCaptures(
     () => capture,
     (_component, { kind }) => events.push(kind),
   );
   return { job, events, taken, captures };
 }
 
-describe('localCaptures', () => {
+describe('createLocalCaptures', () => {
   test('starts a capture once, however often it is asked to', async () => {
     const { captures, taken, job } = world();
     const handles = [await captures.start(order), await captures.start(order)];

@@ -3,10 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
-import { type HaltPorts, startHalted, whileHalted } from '../../../../src/features/backup/capture/halts.ts';
+import {
+  type HaltPorts,
+  restartHaltedServices,
+  withServiceStopped,
+} from '../../../../src/features/backup/capture/halts.ts';
 import type { ServicePorts, StoppableService } from '../../../../src/protocols/fetched.ts';
 
-const of = { node: 'replica', component: 'state' } as Parameters<typeof whileHalted>[0];
+const of = { node: 'replica', component: 'state' } as Parameters<typeof withServiceStopped>[0];
 const failure = new CaptureFailed('it does not', 'Help it.');
 const { signal } = new AbortController();
 
@@ -41,7 +45,7 @@ async function leaveNote(holder: string | null): Promise<void> {
 describe('a service that is stopped for some work', () => {
   test('runs again afterwards, and a note says so in between', async () => {
     const each = service();
-    expect(await whileHalted(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
+    expect(await withServiceStopped(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
     expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
   });
 
@@ -57,7 +61,7 @@ describe('a service that is stopped for some work', () => {
       [{}, interrupted],
     ] as const) {
       const each = service(fails);
-      await expect(whileHalted(of, each, ports, abort.signal, work)).rejects.toBe(failure);
+      await expect(withServiceStopped(of, each, ports, abort.signal, work)).rejects.toBe(failure);
       expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
     }
   });
@@ -65,10 +69,12 @@ describe('a service that is stopped for some work', () => {
   test('is not stopped by a second run meanwhile', async () => {
     const first = service();
     const second = service();
-    const both = whileHalted(of, first, ports, signal, () => whileHalted(of, second, ports, signal, async () => {}));
+    const both = withServiceStopped(of, first, ports, signal, () =>
+      withServiceStopped(of, second, ports, signal, async () => {}),
+    );
     await expect(both).rejects.toMatchObject({ name: 'HaltedElsewhere' });
     expect([first.done, second.done]).toEqual([STOPPED_AND_STARTED, []]);
-    expect(await startHalted(ports, () => first)).toEqual([]);
+    expect(await restartHaltedServices(ports, () => first)).toEqual([]);
   });
 
   test('that does not start is tried again by the next process, and by this one', async () => {
@@ -77,18 +83,22 @@ describe('a service that is stopped for some work', () => {
       message: 'replica DOES NOT RUN: a backup stopped it at 2026-11-21T08:00:00.000Z, and it does not start again',
     };
     const why = { ...down, message: `${down.message}: it does not` };
-    await expect(whileHalted(of, service({ start: true }), ports, signal, async () => {})).rejects.toMatchObject({
-      message: `${why.message}; this run seals no set`,
-    });
+    await expect(withServiceStopped(of, service({ start: true }), ports, signal, async () => {})).rejects.toMatchObject(
+      {
+        message: `${why.message}; this run seals no set`,
+      },
+    );
     const next = service();
-    await expect(whileHalted(of, next, ports, signal, async () => {})).rejects.toMatchObject(down);
+    await expect(withServiceStopped(of, next, ports, signal, async () => {})).rejects.toMatchObject(down);
     expect(next.done).toEqual([]);
     expect(JSON.parse(await readFile(join(folder, 'replica-state.json'), 'utf8'))).toMatchObject({ holder: null });
-    expect(await startHalted(ports, () => service({ start: true }))).toMatchObject([{ node: 'replica', error: why }]);
+    expect(await restartHaltedServices(ports, () => service({ start: true }))).toMatchObject([
+      { node: 'replica', error: why },
+    ]);
     const each = service();
     const begun: string[] = [];
     expect(
-      await startHalted(
+      await restartHaltedServices(
         ports,
         () => each,
         ({ node }) => begun.push(node),
@@ -97,10 +107,10 @@ describe('a service that is stopped for some work', () => {
     expect(begun).toEqual(['replica']);
     expect([each.done, await readdir(folder)]).toEqual([['start, notes: 1'], []]);
     const full = () => Promise.reject(new Error('the disk is full'));
-    await expect(whileHalted(of, service({ start: true }), ports, signal, full)).rejects.toMatchObject({
+    await expect(withServiceStopped(of, service({ start: true }), ports, signal, full)).rejects.toMatchObject({
       message: `${why.message}; before that: the disk is full`,
     });
-    await startHalted(ports, () => service());
+    await restartHaltedServices(ports, () => service());
   });
 });
 
@@ -115,18 +125,18 @@ describe('a service that a killed process has left stopped', () => {
     ['before the machine was started again', 'another-boot'],
   ])('is started, %s', async (_when, boot) => {
     await leaveNote(await here('999999999', boot));
-    expect(await startHalted(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
+    expect(await restartHaltedServices(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
     expect(await readdir(folder)).toEqual([]);
   });
 
   test('on another machine is left alone', async () => {
     await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
-    expect(await startHalted(ports, () => service())).toEqual([]);
+    expect(await restartHaltedServices(ports, () => service())).toEqual([]);
   });
 
   test('is named if the config has forgotten it', async () => {
     await leaveNote(null);
-    expect(await startHalted(ports, () => undefined)).toMatchObject([{ error: { name: 'HaltForgotten' } }]);
+    expect(await restartHaltedServices(ports, () => undefined)).toMatchObject([{ error: { name: 'HaltForgotten' } }]);
     expect(await readdir(folder)).toHaveLength(1);
   });
 });

@@ -4,7 +4,7 @@ import { ComponentName, Fence, Instant } from '../../../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../../../src/core/ports.ts';
 import type { ChunkSizes } from '../../../../src/core/sets/chunks.ts';
 import { Captured } from '../../../../src/core/sets/receipts.ts';
-import { earlierPieces, storePieces } from '../../../../src/features/backup/capture/pieces.ts';
+import { readReusableChunks, storeChunks } from '../../../../src/features/backup/capture/chunks.ts';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
 import type { ArtifactChunk } from '../../../../src/protocols/fetched.ts';
@@ -50,14 +50,14 @@ async function backup(vault: MemoryVault, n: number, files: Files, recipients = 
       const captured = await captures.finish(handle);
       if (order.component !== 'app') return captured;
       const digest = sha256(Buffer.from(recipients));
-      const earlier = await earlierPieces(vault, order, digest);
+      const earlier = await readReusableChunks(vault, order, digest);
       const ports = { vault, encryption, clock: { now }, env: {} };
       const onBytes = (bytes: number) => progress.push(bytes);
       const onStored = (all: ChunkSizes) => {
         size = all;
       };
       const form = { name: '.tar', content: 'toy', earlier, recipients: digest, onBytes, onStored };
-      const artifact = await storePieces(ports, order, piecesOf(files), form);
+      const artifact = await storeChunks(ports, order, piecesOf(files), form);
       return Captured.parse({ ...captured, startedAt: Instant.parse(now().toISOString()), artifacts: [artifact] });
     },
   };
@@ -167,7 +167,7 @@ describe('an artifact in pieces', () => {
     const order = { ...run, role: 'app', prefix: 'sets/toy-1/runs/x/1/' };
     const form = { name: '.tar', content: 'toy', earlier: new Map(), recipients: sha256(Buffer.from('one')) };
     const pieces = [{ bytes: endless }, { bytes: broken }];
-    const storing = storePieces({ vault, encryption, clock: { now: () => hour(0) }, env: {} }, order, pieces, form);
+    const storing = storeChunks({ vault, encryption, clock: { now: () => hour(0) }, env: {} }, order, pieces, form);
     await expect(storing).rejects.toThrow('it has become shorter');
     await closed.promise;
     expect([...vault.objects.keys()]).toEqual([]);

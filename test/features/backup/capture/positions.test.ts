@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Reading } from '../../../../src/core/sets/positions.ts';
-import { positionsOf } from '../../../../src/features/backup/capture/positions.ts';
+import { createPositionReader } from '../../../../src/features/backup/capture/positions.ts';
 import { toyProtocol } from '../../../support/sets/toy-sets.ts';
 
 const known: Reading = { status: 'known', role: 'ledger', identity: 'PAR::a::1220', counters: [] };
@@ -12,26 +12,26 @@ function protocol(answer: ReturnType<typeof toyProtocol.positions.read>) {
 }
 const part = { component: 'main', role: 'ledger' };
 
-describe('positionsOf', () => {
+describe('createPositionReader', () => {
   test('gives what the protocol reads, doubt included', async () => {
-    expect(await positionsOf(protocol(known), part, undefined)(ask)).toBe(known);
+    expect(await createPositionReader(protocol(known), part, undefined)(ask)).toBe(known);
     const doubt = { status: 'unknown', reason: 'no such table' } as const;
-    expect(await positionsOf(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
+    expect(await createPositionReader(protocol(doubt), part, 'PAR::b::1220')(ask)).toBe(doubt);
   });
 
   test('refuses a database that surely is another’s', async () => {
     const refused = { status: 'refused', reason: 'it is empty' } as const;
-    await expect(positionsOf(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
+    await expect(createPositionReader(protocol(refused), part, undefined)(ask)).rejects.toMatchObject({
       name: 'WrongDatabase',
       kind: 'violation',
     });
-    await expect(positionsOf(protocol(known), part, 'PAR::b::1220')(ask)).rejects.toMatchObject({
+    await expect(createPositionReader(protocol(known), part, 'PAR::b::1220')(ask)).rejects.toMatchObject({
       name: 'ForeignDatabase',
     });
   });
 
   test('holds the registered id only against roles whose identity is compared', async () => {
     const app = { component: 'app', role: 'app' };
-    expect(await positionsOf(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
+    expect(await createPositionReader(protocol(known), app, 'PAR::b::1220')(ask)).toBe(known);
   });
 });

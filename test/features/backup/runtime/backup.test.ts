@@ -1,7 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
-import { type LocalCapture, localCaptures, type Watch } from '../../../../src/features/backup/capture/captures.ts';
+import {
+  type CaptureControl,
+  createLocalCaptures,
+  type LocalCapture,
+} from '../../../../src/features/backup/capture/captures.ts';
 import { createBackupRuntime } from '../../../../src/features/backup/runtime/backup.ts';
 import type { Protocol } from '../../../../src/protocols/protocol.ts';
 import { readLatestLease } from '../../../../src/vault/leases.ts';
@@ -15,7 +19,7 @@ const now = () => new Date('2026-11-01T00:00:00Z');
 
 /** The real steps over a vault in memory; `during` is what a capture does before it ends. */
 function world(
-  during: (component: string, watch: Watch) => Promise<void> = async () => {},
+  during: (component: string, watch: CaptureControl) => Promise<void> = async () => {},
   protocol: Protocol = toyProtocol,
 ) {
   const vault = new MemoryVault();
@@ -39,7 +43,7 @@ function world(
     signer: keys.signer,
     holderGone: () => false,
     protocolNamed: () => protocol,
-    captures: localCaptures(captureOf, () => {}),
+    captures: createLocalCaptures(captureOf, () => {}),
   };
   return {
     vault,

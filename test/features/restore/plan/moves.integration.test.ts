@@ -3,7 +3,7 @@ import { ComponentName, NodeName } from '../../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { recordFailoverMoves, recordRestoreMoves } from '../../../../src/features/restore/plan/guard/moves.ts';
-import { keepRestore } from '../../../../src/features/restore/plan/record.ts';
+import { tryRecordRestore } from '../../../../src/features/restore/plan/record.ts';
 import { getNode } from '../../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
@@ -67,7 +67,7 @@ test.each([
   await network.editConfig('lost', 'new');
   const { ctx } = await record();
   expect(await endOfRun(network)).toBe('SourceReplaced');
-  await keepRestore(ctx, vault, plan, { act: 'undone', databases: [] });
+  await tryRecordRestore(ctx, vault, plan, { act: 'undone', databases: [] });
   expect(await endOfRun(network)).toBe(NOT_REFUSED);
   network.deploy();
   expect(await endOfRun(network)).toBe('SourceReplaced');

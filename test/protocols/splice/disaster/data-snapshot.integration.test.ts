@@ -111,7 +111,7 @@ describe('splice data-snapshot', () => {
     });
     const taken = await verb.run(node, world.ports({ at: AT, force: true }, receivedUpTo('2026-12-23T20:00:00Z')));
     expect(validator.asked.map(String)).toEqual([String(new URLSearchParams({ timestamp: AT, force: 'true' }))]);
-    expect(taken).toMatchObject({ code: 'SNAPSHOT_KEPT', nouns: { confirmed: AT, isForced: true, migrationId: 4 } });
+    expect(taken).toMatchObject({ code: 'SNAPSHOT_KEPT', data: { confirmed: AT, isForced: true, migrationId: 4 } });
     expect(taken.text.join('\n')).toContain(
       'caught-up: the participant has received events up to 2026-12-23T20:00:00.000Z',
     );
@@ -119,7 +119,7 @@ describe('splice data-snapshot', () => {
     for (const stored of world.vault.objects.values())
       expect(Buffer.from(stored).toString('latin1')).not.toContain(secret);
 
-    const { nouns, text } = await placeSnapshot.run(node, world.ports());
+    const { data: nouns, text } = await placeSnapshot.run(node, world.ports());
     const file = join(world.folder, 'domain_migration_dump.json');
     expect(nouns).toMatchObject({ file, confirmed: AT, place: '/domain-upgrade-dump/domain_migration_dump.json' });
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(answer.data_snapshot);
@@ -147,7 +147,7 @@ describe('splice data-snapshot', () => {
   test('says when the participant was behind, or that it does not know', async () => {
     await using validator = await startSpliceValidator();
     const behind = await verb.run(nodeAt(validator), world.ports({ at: AT }, receivedUpTo('2026-12-23T19:00:00Z')));
-    expect(behind.nouns['health']).toMatchObject({ status: 'behind' });
+    expect(behind.data['health']).toMatchObject({ status: 'behind' });
     expect(world.said[0]).toContain('only up to 2026-12-23T19:00:00.000Z');
   });
 
@@ -301,7 +301,7 @@ describe('splice data-snapshot', () => {
     const others = stored();
     const later = { now: () => new Date('2026-12-23T23:11:00.000Z') };
     await verb.run(node, world.ports({ at: '2026-12-23T18:00:00Z' }, later));
-    const { nouns } = await removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00.000Z' }));
+    const { data: nouns } = await removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00.000Z' }));
     expect(nouns).toMatchObject({ removed: ['data-snapshots/validator-1/2026-12-23T231100.000Z'], remains: [] });
     expect(stored()).toEqual(others);
     const again = await failureOf(removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00Z' })));

@@ -110,7 +110,11 @@ describe('splice derive-identities', () => {
     const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
       readDumpRows(dump, tables, { environment: process.env });
-    const { code, nouns, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
+    const {
+      code,
+      data: nouns,
+      text,
+    } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
     expect({ code, keys: nouns['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
     const file = join(world.folder, 'identities-participant1.json');
     expect(nouns['file']).toBe(file);
@@ -138,7 +142,7 @@ describe('splice derive-identities', () => {
       nodeWith(),
       ports({ from: 'identities-participant1.json', partyHint: 'acme-1' }),
     );
-    expect(recovered).toMatchObject({ code: 'READY_TO_ONBOARD', nouns: { from: id } });
+    expect(recovered).toMatchObject({ code: 'READY_TO_ONBOARD', data: { from: id } });
   });
 
   test('writes keys and topology in the form of Canton, byte for byte', async () => {

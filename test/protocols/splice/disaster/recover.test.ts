@@ -63,7 +63,7 @@ describe('splice recover', () => {
   test('writes the identities for their owner alone, and the very command for compose', async () => {
     const dump = identitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
-    const { code, nouns, text } = await recover.run(node, world.ports({}, holding(dump, '3', [])));
+    const { code, data: nouns, text } = await recover.run(node, world.ports({}, holding(dump, '3', [])));
     expect(code).toBe('READY_TO_ONBOARD');
     const file = join(world.folder, 'identities-acme-validator-1-20261223.json');
     expect(nouns).toMatchObject({ file, partyHint: 'acme-validator-1', keys: 'plaintext' });
@@ -117,11 +117,11 @@ describe('splice recover', () => {
       recover.run(nodeWith(node), world.ports(options, { ...holding(dump, '3', hints), ...more }));
 
     test('is read from the app’s dump, or else from its database', async () => {
-      const { nouns, text } = await run(kubernetes, ['acme-treasury-7']);
+      const { data: nouns, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(nouns['partyHintSource']).toBe('read from validator-app of validator-1/12');
       const stored = () => listStores(dump.id, ['acme-2']);
-      expect((await run(kubernetes, [], {}, { readDatabaseRows: stored })).nouns['partyHint']).toBe('acme-2');
+      expect((await run(kubernetes, [], {}, { readDatabaseRows: stored })).data['partyHint']).toBe('acme-2');
     });
 
     test.each([
@@ -151,7 +151,7 @@ describe('splice recover', () => {
       return recover.checkRestore?.(set, world.recordsWith({}));
     };
     expect(await check(dump.id)).toEqual([]);
-    const { nouns } = await recover.run(nodeWith(), world.ports({}, holding(dump)));
+    const { data: nouns } = await recover.run(nodeWith(), world.ports({}, holding(dump)));
     const warning = expect.stringMatching(/participant alice, .* gave out alice-20261223 .* do not restore/);
     expect(await check(dump.id)).toEqual([warning]);
     expect(await check(dump.id.replace('PAR::', ''))).toEqual([warning]);
@@ -162,10 +162,10 @@ describe('splice recover', () => {
     const dump = identitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), world.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
-      ({ nouns }) => nouns['participant'],
+      ({ data: nouns }) => nouns['participant'],
     );
     expect(new Set(given).size).toBe(20);
-    const { nouns, text } = await run(20);
+    const { data: nouns, text } = await run(20);
     expect(given).not.toContain(nouns['participant']);
     expect(nouns['usedBefore']).toHaveLength(20);
     expect(text.join('\n')).toContain('given out 2026-12-23T23:10:00.000Z to op on night-machine');
@@ -202,15 +202,15 @@ describe('splice recover', () => {
     await expect(run({ newId: 'second' })).rejects.toThrow('identities-second.json exists');
     expect([...world.vault.objects.keys()]).toEqual([]);
     await run();
-    expect((await run()).nouns['file']).toBe(join(world.folder, 'identities-alice-20261223-2.json'));
+    expect((await run()).data['file']).toBe(join(world.folder, 'identities-alice-20261223-2.json'));
     expect(await failureOf(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
   test('keeps the party hint when a recovered validator is lost again', async () => {
     const dump = identitiesDump('alice');
     const first = await recover.run(nodeWith(), world.ports({ partyHint: 'acme-1' }, holding(dump)));
-    const next = { ...dump, id: first.nouns['participant'] };
-    const { nouns } = await recover.run(nodeWith(), world.ports({}, holding(next, undefined, [])));
+    const next = { ...dump, id: first.data['participant'] };
+    const { data: nouns } = await recover.run(nodeWith(), world.ports({}, holding(next, undefined, [])));
     expect(nouns).toMatchObject({ partyHint: 'acme-1', from: next.id });
     expect(nouns['participant']).not.toBe(next.id);
   });
@@ -218,7 +218,7 @@ describe('splice recover', () => {
   test('takes identities that somebody has derived, and leaves them where they are', async () => {
     const { version: _, ...dump } = identitiesDump('alice');
     await writeFile(join(world.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
-    const { nouns, text } = await recover.run(
+    const { data: nouns, text } = await recover.run(
       nodeWith(compose()),
       world.ports({ from: 'derived.json', partyHint: 'alice' }),
     );

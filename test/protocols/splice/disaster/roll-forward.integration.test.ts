@@ -68,7 +68,7 @@ describe('splice roll-forward', () => {
   };
 
   test('gives the line for the console when the participant has caught up', async () => {
-    const { code, ends, nouns, text } = await run({ successor: NEW }, receiving([OLD, T]));
+    const { code, status: ends, data: nouns, text } = await run({ successor: NEW }, receiving([OLD, T]));
     expect({ code, ends }).toEqual({ code: 'READY', ends: undefined });
     expect(nouns).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
     expect(text.join('\n')).toContain(`PhysicalSynchronizerId.tryFromString("${NEW}")`);
@@ -95,7 +95,7 @@ describe('splice roll-forward', () => {
   });
 
   test('shows no line for the console while events still come', async () => {
-    const { nouns, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
+    const { data: nouns, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
     expect(nouns['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
@@ -113,7 +113,7 @@ describe('splice roll-forward', () => {
       };
       return { facts };
     };
-    const { code, nouns } = await run({ successor: NEW }, { queryFacts: ask });
+    const { code, data: nouns } = await run({ successor: NEW }, { queryFacts: ask });
     expect({ code, synchronizer: nouns['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 

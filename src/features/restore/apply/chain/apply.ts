@@ -6,8 +6,8 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { PlanOutdated } from '../errors.ts';
+import { findCompatibleClient } from './compatible-client.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
-import { fitClient } from './fit-client.ts';
 import {
   assertTesseraLink,
   type ChainRestore,
@@ -15,9 +15,9 @@ import {
   type RestoredChain,
   restoreChain,
 } from './restore.ts';
-import { type HistoryProof, refuseDoubt, type SoundHistory, soundHistory } from './sound-history.ts';
+import { assertHistoryVerified, type HistoryOptions, readValidHistory, type ValidHistory } from './valid-history.ts';
 
-export interface ChainApplyOptions extends HistoryProof, Pick<ChainRestore, 'hasTessera' | 'acceptsNoPrivateState'> {
+export interface ChainApplyOptions extends HistoryOptions, Pick<ChainRestore, 'hasTessera' | 'acceptsNoPrivateState'> {
   readonly places: ClientPaths;
   /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
@@ -39,10 +39,10 @@ export interface CheckedPlan {
  * `PrivateStateMissing`, `PlanOutdated`, `SetNotProven` or `HistoryDamaged`.
  */
 export async function checkChainPlan(plan: ChainRestorePlan, options: ChainApplyOptions): Promise<CheckedPlan> {
-  const binary = await fitClient(plan.client, options.places, options.environment);
-  if ((await contentsOf(options.places.datadir)).length > 0) throw new DatadirNotEmpty(options.places.datadir);
+  const binary = await findCompatibleClient(plan.client, options.places, options.environment);
+  if ((await listFolderEntries(options.places.datadir)).length > 0) throw new DatadirNotEmpty(options.places.datadir);
   if (options.hasTessera) assertTesseraLink({ ...options, client: plan.client }, `${plan.node} has a Tessera`);
-  return { binary, ...(await plannedRecords(plan, options)) };
+  return { binary, ...(await readPlannedRecords(plan, options)) };
 }
 
 /**
@@ -55,12 +55,12 @@ export async function applyChainPlan(
   options: ChainApplyOptions,
 ): Promise<RestoredChain> {
   const { datadir } = options.places;
-  const work = join(datadir, WORK);
-  await claim(datadir, work);
+  const work = join(datadir, WORK_FOLDER);
+  await claimDatadir(datadir, work);
   try {
     const restored = await restoreChain(
       { ...options, places: { ...options.places, binary }, work, client, records },
-      showingSteps(options.onStep ?? (() => {})),
+      createStepRunner(options.onStep ?? (() => {})),
     );
     if (restored === undefined) throw new TypeError('a restore that neither failed nor ended');
     await rm(work, { recursive: true, force: true });
@@ -68,63 +68,66 @@ export async function applyChainPlan(
     await rm(join(datadir, CLIENT_COMMANDS[client].nodeKey), { force: true });
     return restored;
   } catch (error) {
-    await emptied(datadir);
+    await emptyFolder(datadir);
     throw error;
   }
 }
 
 /** A folder for temporary files, on the disk of the chain: it has room for a batch of blocks. */
-const WORK = '.ledgerhold-restore';
+const WORK_FOLDER = '.ledgerhold-restore';
 
 /** New file systems have this folder, so it does not count as content. */
-const NO_CONTENT = ['lost+found'];
+const IGNORED_ENTRIES = ['lost+found'];
 
 /** Empty if there is no folder yet. Rejects with `DatadirNotEmpty` if `folder` is a file. */
-async function contentsOf(folder: string): Promise<string[]> {
+async function listFolderEntries(folder: string): Promise<string[]> {
   try {
-    return (await readdir(folder)).filter((name) => !NO_CONTENT.includes(name));
+    return (await readdir(folder)).filter((name) => !IGNORED_ENTRIES.includes(name));
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return [];
-    if (codeOf(error) === 'ENOTDIR') throw new DatadirNotEmpty(folder);
-    throw new ClientFailed(`${folder} cannot be read`, codeOf(error) ?? String(error));
+    if (getErrorCode(error) === 'ENOENT') return [];
+    if (getErrorCode(error) === 'ENOTDIR') throw new DatadirNotEmpty(folder);
+    throw new ClientFailed(`${folder} cannot be read`, getErrorCode(error) ?? String(error));
   }
 }
 
 /** If several restores start at the same time, only one continues. */
-async function claim(datadir: string, work: string): Promise<void> {
+async function claimDatadir(datadir: string, work: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.
     await mkdir(datadir, { mode: 0o700 }).catch((error) => {
-      if (codeOf(error) !== 'EEXIST') throw error;
+      if (getErrorCode(error) !== 'EEXIST') throw error;
     });
     await mkdir(work, { mode: 0o700 });
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') throw new DatadirNotEmpty(datadir);
-    throw new ClientFailed(`${datadir} cannot be created`, codeOf(error) ?? String(error));
+    if (getErrorCode(error) === 'EEXIST') throw new DatadirNotEmpty(datadir);
+    throw new ClientFailed(`${datadir} cannot be created`, getErrorCode(error) ?? String(error));
   }
 }
 
-const codeOf = (error: unknown): string | undefined =>
+const getErrorCode = (error: unknown): string | undefined =>
   isNativeError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 
-async function emptied(folder: string): Promise<void> {
-  for (const name of await contentsOf(folder)) await rm(join(folder, name), { recursive: true, force: true });
+async function emptyFolder(folder: string): Promise<void> {
+  for (const name of await listFolderEntries(folder)) await rm(join(folder, name), { recursive: true, force: true });
 }
 
 /** The plan's files. Rejects if one is no longer part of the chain; newer files do not matter. */
-async function plannedRecords(plan: ChainRestorePlan, options: HistoryProof): Promise<Omit<CheckedPlan, 'binary'>> {
-  const history = await soundHistory(plan.node, options, plan.earlierBranch && plan.seq);
-  if (plan.accepted.length === 0) refuseDoubt(history);
+async function readPlannedRecords(
+  plan: ChainRestorePlan,
+  options: HistoryOptions,
+): Promise<Omit<CheckedPlan, 'binary'>> {
+  const history = await readValidHistory(plan.node, options, plan.earlierBranch && plan.seq);
+  if (plan.accepted.length === 0) assertHistoryVerified(history);
   const records = history.records.slice(0, plan.files.length);
-  if (!samePlan(plan, history, records)) {
+  if (!matchesHistory(plan, history, records)) {
     throw new PlanOutdated(`the history of ${plan.node} has changed`);
   }
   return { records, newest: history.records.at(-1)?.end.number ?? plan.head.number };
 }
 
-function samePlan(
+function matchesHistory(
   { seq, manifest, head, files }: ChainRestorePlan,
-  history: SoundHistory,
+  history: ValidHistory,
   records: readonly ChainRecord[],
 ) {
   const { value, sha256 } = history.head;
@@ -142,11 +145,11 @@ function samePlan(
 }
 
 /** Reports each step when it begins and ends. The first failure ends the restore. */
-const showingSteps =
-  (tell: (text: string) => void): RestoreAttempt =>
+const createStepRunner =
+  (report: (text: string) => void): RestoreAttempt =>
   async (name, work) => {
-    tell(name);
+    report(name);
     const { value, text } = await work();
-    tell(`${name}: done, ${text}`);
+    report(`${name}: done, ${text}`);
     return value;
   };

@@ -18,14 +18,14 @@ const NAMES = { number: 'number', hash: 'hash', stateRoot: 'state root' } as con
  */
 export function checkHead(
   chain: ChainClient,
-  wanted: Omit<RestoredHead, 'client'>,
+  expected: Omit<RestoredHead, 'client'>,
   raft: boolean,
 ): Promise<RestoredHead> {
   return withRunningClient(chain, raft ? 'raft' : 'query', async (call) => {
     const head = await readHead(call);
     for (const key of ['number', 'hash', 'stateRoot'] as const) {
-      if (head[key] === wanted[key]) continue;
-      throw new RestoredChainDiffers(`the ${NAMES[key]} of its head is ${head[key]}, not ${wanted[key]}`);
+      if (head[key] === expected[key]) continue;
+      throw new RestoredChainDiffers(`the ${NAMES[key]} of its head is ${head[key]}, not ${expected[key]}`);
     }
     // A block may be there without its state. The balance of any account shows that.
     const balance = await call('eth_getBalance', `0x${'0'.repeat(40)}`, toHexQuantity(head.number));

@@ -9,7 +9,7 @@ import { withRunningClient } from './running-client.ts';
  * Whether GoQuorum's Tessera is known to have none of these payloads. GoQuorum assumes that a missing payload belongs
  * to other parties, so an import with an empty Tessera succeeds and builds no private state. False if the query fails.
  */
-export async function lacksAllPayloads(
+export async function isMissingAllPayloads(
   chain: ChainClient,
   genesis: unknown,
   hashes: readonly string[],

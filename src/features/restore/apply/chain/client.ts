@@ -34,27 +34,27 @@ export async function findClient(program: string, environment: NodeJS.ProcessEnv
 export async function initChain(chain: ChainClient): Promise<void> {
   const { init, title } = CLIENT_COMMANDS[chain.client];
   if (init === undefined) return;
-  const end = await run(init(chain.places), chain);
+  const end = await runClient(init(chain.places), chain);
   if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, describeFailure(end));
 }
 
 /** Errors of the machine, which say nothing about the blocks. */
-export const MACHINE_FAULT = /no space left|cannot allocate|out of memory/i;
+export const MACHINE_ERROR = /no space left|cannot allocate|out of memory/i;
 
 /** Rejects with `ImportRefused`, or with `ClientFailed` if the machine is the cause. */
 export async function importFile(chain: ChainClient, file: string, blocks: string): Promise<void> {
-  const end = await run(CLIENT_COMMANDS[chain.client].importFile(chain.places, file), chain);
+  const end = await runClient(CLIENT_COMMANDS[chain.client].importFile(chain.places, file), chain);
   if (end.status === 0) return;
-  const said = describeFailure(end);
-  const machine = MACHINE_FAULT.test(said) || end.signal !== null || end.status === 127;
-  throw machine ? new ClientFailed(`${blocks} were not imported`, said) : new ImportRefused(blocks, said);
+  const output = describeFailure(end);
+  const machine = MACHINE_ERROR.test(output) || end.signal !== null || end.status === 127;
+  throw machine ? new ClientFailed(`${blocks} were not imported`, output) : new ImportRefused(blocks, output);
 }
 
 /** Ends the program when `signal` aborts. */
-async function run(words: readonly string[], chain: ChainClient): Promise<ProgramEnd> {
+async function runClient(argv: readonly string[], chain: ChainClient): Promise<ProgramEnd> {
   const { signal } = chain;
   signal?.throwIfAborted();
-  const program = startSupervisedProgram(words, getEnvironment(chain));
+  const program = startSupervisedProgram(argv, getEnvironment(chain));
   const stop = () => void program.stop();
   signal?.addEventListener('abort', stop, { once: true });
   try {
@@ -72,9 +72,9 @@ export const getEnvironment = ({ client, environment }: ChainClient): NodeJS.Pro
 });
 
 /** The lines with errors, else the last lines of the output. */
-export function describeFailure({ stderr: said, status, signal }: ProgramEnd): string {
-  const lines = said.split('\n').filter((line) => line.trim() !== '');
-  const complaining = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception)\b/i.test(line));
-  const told = (complaining.length > 0 ? complaining : lines).slice(-3).join(' / ');
-  return told === '' ? `it exited with ${signal ?? `status ${status}`}` : told;
+export function describeFailure({ stderr: output, status, signal }: ProgramEnd): string {
+  const lines = output.split('\n').filter((line) => line.trim() !== '');
+  const errorLines = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception)\b/i.test(line));
+  const summary = (errorLines.length > 0 ? errorLines : lines).slice(-3).join(' / ');
+  return summary === '' ? `it exited with ${signal ?? `status ${status}`}` : summary;
 }

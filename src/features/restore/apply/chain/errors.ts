@@ -15,14 +15,14 @@ export const ClientMissing = defineError('ClientMissing', 'usage', (program: str
 ]);
 
 /** The client failed for a reason that says nothing about the chain. */
-export const ClientFailed = defineError('ClientFailed', 'external', (what: string, said: string) => [
-  `${what}${said === '' ? '' : `: ${said}`}`,
+export const ClientFailed = defineError('ClientFailed', 'external', (what: string, output: string) => [
+  `${what}${output === '' ? '' : `: ${output}`}`,
   'Read what the client says. Check its version, the genesis and the disk. Then run this again.',
 ]);
 
 /** The client refuses the blocks. */
-export const ImportRefused = defineError('ImportRefused', 'violation', (blocks: string, said: string) => [
-  `the client does not import ${blocks}: ${said}`,
+export const ImportRefused = defineError('ImportRefused', 'violation', (blocks: string, output: string) => [
+  `the client does not import ${blocks}: ${output}`,
   'Use the genesis that the nodes run with now, with every transition and fork that the members have added, and a version of the client that knows them.',
 ]);
 

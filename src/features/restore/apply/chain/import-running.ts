@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
 import { isMethodUnavailable, toHexQuantity } from '../../../../protocols/ethereum/clients.ts';
 import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { type ChainClient, MACHINE_FAULT } from './client.ts';
+import { type ChainClient, MACHINE_ERROR } from './client.ts';
 import { ClientFailed, ImportRefused } from './errors.ts';
 import { type CallClient, type RunningClient, startClient } from './running-client.ts';
 
@@ -74,7 +74,7 @@ async function importWithRetry(call: CallClient, file: string, blocks: string): 
     const outcome = await call('admin_importChain', file);
     if ('result' in outcome) return;
     const { message } = outcome.error;
-    if (isMethodUnavailable(outcome.error) || MACHINE_FAULT.test(message)) {
+    if (isMethodUnavailable(outcome.error) || MACHINE_ERROR.test(message)) {
       throw new ClientFailed(`the import of ${blocks} failed`, message);
     }
     if (attempt === MAX_ATTEMPTS) throw new ImportRefused(blocks, message);

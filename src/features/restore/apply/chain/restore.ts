@@ -25,7 +25,7 @@ import { isDamage } from '../../../../protocols/ethereum/verify-file.ts';
 import { createChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
 import { checkHead, type RestoredHead } from './check-head.ts';
-import { lacksAllPayloads } from './check-payloads.ts';
+import { isMissingAllPayloads } from './check-payloads.ts';
 import { type ChainClient, importFile, initChain } from './client.ts';
 import { ClientFailed, PrivateStateMissing } from './errors.ts';
 import { openRunningImport } from './import-running.ts';
@@ -80,8 +80,8 @@ export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): 
   }
   const privateState = await checkPrivateState(prepared, attempt);
   return attempt('check the head', async () => {
-    const wanted = { ...lastBlockOf(job.records), stateRoot: stateRoot ?? '' };
-    const head = await checkHead(prepared, wanted, isRaft(job.client, prepared.genesis));
+    const expected = { ...getLastBlock(job.records), stateRoot: stateRoot ?? '' };
+    const head = await checkHead(prepared, expected, isRaft(job.client, prepared.genesis));
     const text = `block ${head.number}, ${head.hash}, state root ${head.stateRoot}, by ${head.client}`;
     return {
       value: { head, privateState },
@@ -94,16 +94,16 @@ export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): 
 async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Promise<string | undefined> {
   const oneByOne = findValidatorSource(job.genesis) !== undefined;
   const running =
-    job.method === 'running' ? openRunningImport(job, lastBlockOf(job.records).number, oneByOne) : undefined;
+    job.method === 'running' ? openRunningImport(job, getLastBlock(job.records).number, oneByOne) : undefined;
   let stateRoot: string | undefined;
   try {
     for (const { files, blockBytes } of groupImportBatches(job.records, job.batchBytes ?? BATCH_BYTES)) {
       const first = files[0].start.number;
-      const blocks = `blocks ${first} to ${lastBlockOf(files).number}`;
-      const take = (file: string) =>
+      const blocks = `blocks ${first} to ${getLastBlock(files).number}`;
+      const importBlocks = (file: string) =>
         running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
       stateRoot = await attempt(`import ${blocks}`, async () => {
-        const value = await importBatch(files, job, take);
+        const value = await importBatch(files, job, importBlocks);
         return { value, text: `${formatCount(files.length, 'file')}, ${formatBytes(blockBytes)} of blocks` };
       });
     }
@@ -154,7 +154,7 @@ async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): 
   if (readTesseraLink(job.client, job.places.args, job.environment) !== 'connected') return 'left-out';
   if (hashes.length === 0 || job.client !== 'quorum') return 'restored';
   const state = await attempt<PrivateState>('check the private payloads', async () => {
-    if (!(await lacksAllPayloads(job, job.genesis, hashes)))
+    if (!(await isMissingAllPayloads(job, job.genesis, hashes)))
       return { value: 'restored', text: 'imported with Tessera' };
     const text = `Tessera has the payload of none of ${formatCount(hashes.length, 'private transaction')}`;
     if (job.acceptsNoPrivateState) return { value: 'left-out', text };
@@ -163,7 +163,7 @@ async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): 
   return state ?? 'left-out';
 }
 
-function lastBlockOf(records: readonly ChainRecord[]): BlockRef {
+function getLastBlock(records: readonly ChainRecord[]): BlockRef {
   const end = getEndBlock(records.at(-1));
   if (end === null) throw new TypeError('a chain without records has nothing to restore');
   return end;
@@ -192,7 +192,7 @@ export async function readGenesis(file: string): Promise<unknown> {
 async function importBatch(
   records: readonly ChainRecord[],
   job: PreparedImport,
-  take: (file: string) => Promise<void>,
+  importBlocks: (file: string) => Promise<void>,
 ): Promise<string> {
   const path = join(job.work, 'blocks.rlp');
   const seen = createLastBlockTracker();
@@ -203,13 +203,13 @@ async function importBatch(
   try {
     const target = await open(path, 'w', 0o600);
     try {
-      for (const record of records) await writeProven(record, job, target, inspect);
+      for (const record of records) await writeVerifiedBlocks(record, job, target, inspect);
     } finally {
       await target.close();
     }
     const firstPrivate = job.scanner.firstBlock();
     if (firstPrivate !== undefined) assertTesseraLink(job, `block ${firstPrivate} has a private transaction`);
-    await take(path);
+    await importBlocks(path);
   } finally {
     await rm(path, { force: true });
   }
@@ -217,28 +217,28 @@ async function importBatch(
 }
 
 /** Appends the blocks of a file, decompressed. Rejects if the file or its blocks differ from the record. */
-async function writeProven(
+async function writeVerifiedBlocks(
   { node, file, start, end }: ChainRecord,
   { vault, signal }: ChainRestore,
   target: FileHandle,
-  look: (bytes: Uint8Array) => void,
+  onBytes: (bytes: Uint8Array) => void,
 ): Promise<void> {
-  const { blocks, getStoredDigest: lying } = openChainFile(vault, node, file);
-  async function* written(): AsyncGenerator<Uint8Array> {
+  const { blocks, getStoredDigest: getStoredDigest } = openChainFile(vault, node, file);
+  async function* writeBlocks(): AsyncGenerator<Uint8Array> {
     for await (const bytes of blocks) {
       signal?.throwIfAborted();
-      look(bytes);
+      onBytes(bytes);
       await target.writeFile(bytes);
       yield bytes;
     }
   }
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
   const key = getChainFileKey(node, file.name);
-  await verifyRangeFile(written(), expected, await createKeccak256()).catch((error: unknown) => {
+  await verifyRangeFile(writeBlocks(), expected, await createKeccak256()).catch((error: unknown) => {
     // Any damage in the file has the same remedy: another copy of it.
     throw isDamage(error) && error.name !== 'ArtifactDamaged' ? createChainFileError(key, error.message) : error;
   });
-  const { size, sha256 } = lying();
+  const { size, sha256 } = getStoredDigest();
   if (size !== file.size) throw createChainFileError(key, `it has ${size} bytes, not ${file.size}`);
   if (sha256 !== file.sha256) throw createChainFileError(key, 'its SHA-256 is different');
 }

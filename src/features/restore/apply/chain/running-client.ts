@@ -14,7 +14,7 @@ import { ClientFailed } from './errors.ts';
 export type CallClient = (method: string, ...params: readonly unknown[]) => Promise<RpcOutcome>;
 
 /** Time until the first answer. A client on Java needs half a minute. */
-const READY_WITHIN_MS = 180_000;
+const START_TIMEOUT_MS = 180_000;
 const PAUSE_MS = 200;
 
 export interface RunningClient {
@@ -75,7 +75,7 @@ export async function startClient(chain: ChainClient, mode: Isolation['mode']): 
 /** A call that fails takes `PAUSE_MS`. */
 async function waitUntilReady(call: CallClient, hasEnded: () => boolean): Promise<void> {
   let last = 'no answer';
-  for (let waited = 0; waited < READY_WITHIN_MS; waited += PAUSE_MS) {
+  for (let waited = 0; waited < START_TIMEOUT_MS; waited += PAUSE_MS) {
     try {
       await call('web3_clientVersion');
       return;
@@ -84,5 +84,5 @@ async function waitUntilReady(call: CallClient, hasEnded: () => boolean): Promis
       last = error.message;
     }
   }
-  throw new ClientFailed(`the client did not answer within ${READY_WITHIN_MS / 1000} s`, last);
+  throw new ClientFailed(`the client did not answer within ${START_TIMEOUT_MS / 1000} s`, last);
 }

@@ -6,7 +6,7 @@ import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { listApprovers, recordRestore } from '../../../../vault/restores.ts';
 import { loadTrustedKeys } from '../../../../vault/trust.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { refuseNewer, soundSet } from '../apply.ts';
+import { assertNoNewerSet, verifyPlannedSet } from '../apply-plan.ts';
 
 /** The config requires more people to approve a restore. */
 export const ApprovalMissing = defineError(
@@ -18,7 +18,7 @@ export const ApprovalMissing = defineError(
   ],
 );
 
-const HOURS = 24;
+const APPROVAL_HOURS = 24;
 
 interface Person {
   readonly user: string;
@@ -31,16 +31,16 @@ export async function approvePlan(
   { user, by }: Person,
   options: VerifySetOptions & { readonly clock: Clock; readonly signer: Signer },
 ): Promise<RestoreEntry> {
-  await soundSet(plan, options);
-  await refuseNewer(plan, options);
+  await verifyPlannedSet(plan, options);
+  await assertNoNewerSet(plan, options);
   const now = options.clock.now();
   const at = Instant.parse(now.toISOString());
-  const until = Instant.parse(new Date(now.getTime() + HOURS * 3_600_000).toISOString());
+  const until = Instant.parse(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000).toISOString());
   return recordRestore(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
 }
 
 /** Rejects with `ApprovalMissing` if fewer than `people` agree. The user who restores is one of them. */
-export async function refuseUnapproved(
+export async function assertApproved(
   plan: RestorePlan,
   people: number,
   user: string,

@@ -5,17 +5,17 @@ import {
   TargetInUse,
 } from '../../../../io/postgres/servers/database-server.ts';
 import { pause } from '../../../../local/timers.ts';
-import type { Place } from '../target.ts';
+import type { Destination } from '../destination.ts';
 
 /** Watches the databases that a restore replaces, until `end`. */
-export interface Watch {
+export interface WriterWatch {
   /**
    * Rejects with `TargetInUse` if a client that may write has connected since the watch began. `unreplaced`: the
    * targets whose old database still has its name.
    */
-  refuse(unreplaced: readonly Place[]): Promise<void>;
+  assertNoWriters(unreplaced: readonly Destination[]): Promise<void>;
   /** Polls once more, to notice a program that has connected to the restored database right away. */
-  look(): Promise<void>;
+  poll(): Promise<void>;
   /** Never rejects. */
   end(): Promise<void>;
 }
@@ -26,10 +26,10 @@ export interface WatchOptions {
   readonly onWriter?: ((database: string, client: string) => void) | undefined;
 }
 
-const LOOK_SECONDS = 1;
+const POLL_SECONDS = 1;
 
 interface Watched {
-  readonly place: Place;
+  readonly destination: Destination;
   readonly name: string;
   readonly server: DatabaseServer;
   readonly rows: number | undefined;
@@ -40,24 +40,27 @@ interface Watched {
  * Polls for clients every second, over its own connections. A client that connects and leaves between two polls is
  * noticed by the rows that it has changed.
  */
-export async function watchWriters(places: readonly Place[], { clock, onWriter }: WatchOptions): Promise<Watch> {
+export async function watchWriters(
+  destinations: readonly Destination[],
+  { clock, onWriter }: WatchOptions,
+): Promise<WriterWatch> {
   const servers: DatabaseServer[] = [];
   const ended = new AbortController();
   const close = async () => void (await Promise.all(servers.map((server) => server.close())));
   try {
     const watched: Watched[] = [];
-    for (const ours of Map.groupBy(places, ({ server }) => server).values()) {
-      const [first] = ours;
+    for (const onServer of Map.groupBy(destinations, ({ server }) => server).values()) {
+      const [first] = onServer;
       if (first === undefined) continue;
       const server = await openDatabaseServer(first.source, first.tools);
       servers.push(server);
-      for (const place of ours) {
-        const name = place.target.database;
-        watched.push({ place, name, server, rows: await server.countChangedRows(name), writers: new Set() });
+      for (const destination of onServer) {
+        const name = destination.target.database;
+        watched.push({ destination, name, server, rows: await server.countChangedRows(name), writers: new Set() });
       }
     }
     const since = clock.now().toISOString();
-    const look = async () => {
+    const poll = async () => {
       for (const { name, server, writers } of watched) {
         for (const { text, mayWrite } of await server.listClients(name)) {
           if (!mayWrite || writers.has(text)) continue;
@@ -68,25 +71,25 @@ export async function watchWriters(places: readonly Place[], { clock, onWriter }
     };
     // A connection runs one query at a time.
     let last = Promise.resolve();
-    const lookNext = () => {
-      last = last.then(look);
+    const pollNext = () => {
+      last = last.then(poll);
       return last;
     };
-    const looking = lookUntil(ended.signal, lookNext);
+    const polling = pollUntilAborted(ended.signal, pollNext);
     return {
-      look: lookNext,
-      refuse: async (unreplaced) => {
-        await lookNext();
-        for (const { place, name, server, rows, writers } of watched) {
+      poll: pollNext,
+      assertNoWriters: async (unreplaced) => {
+        await pollNext();
+        for (const { destination, name, server, rows, writers } of watched) {
           if (writers.size > 0) throw new TargetInUse(name, [...writers]);
-          if (!unreplaced.includes(place)) continue;
+          if (!unreplaced.includes(destination)) continue;
           const more = rows === undefined ? 0 : ((await server.countChangedRows(name)) ?? rows) - rows;
           if (more > 0) throw new TargetInUse(name, [`a program that has changed ${more} rows since ${since}`]);
         }
       },
       end: async () => {
         ended.abort();
-        await looking;
+        await polling;
         await close();
       },
     };
@@ -96,11 +99,11 @@ export async function watchWriters(places: readonly Place[], { clock, onWriter }
   }
 }
 
-async function lookUntil(signal: AbortSignal, look: () => Promise<void>): Promise<void> {
+async function pollUntilAborted(signal: AbortSignal, poll: () => Promise<void>): Promise<void> {
   try {
     for (;;) {
-      await pause(LOOK_SECONDS, signal);
-      await look();
+      await pause(POLL_SECONDS, signal);
+      await poll();
     }
   } catch {
     // The watch has ended, or the server has failed. In that case the next check for writers rejects too.

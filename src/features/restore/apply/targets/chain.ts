@@ -6,12 +6,12 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault, openVault, parseVaultLocation } from '../../../shared/vaults.ts';
-import { genesisMeant } from '../../settings.ts';
-import { findChainConfig, findConflict, type Survey, surveyNodes } from '../../survey.ts';
+import { requireGenesis } from '../../chain-settings.ts';
+import { findChainConfig, findConflict, type Survey, surveyNodes } from '../../chain-survey.ts';
 import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from '../chain/apply.ts';
 import { RestoreConflict } from '../chain/errors.ts';
 import { readGenesis } from '../chain/restore.ts';
-import { hasPayloadSets } from '../chain/sound-history.ts';
+import { hasPayloadSets } from '../chain/valid-history.ts';
 import type { ChainPreviewed, ChainRestored } from './results.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
 
@@ -110,9 +110,9 @@ function chooseGenesis({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | 
   if (plan.networkGenesis !== undefined) return plan.networkGenesis;
   // A plan without `start` may name only the copy that was changed for the import.
   const isForImport = plan.start === undefined && plan.hazards.some((each) => each.includes('is only for the import'));
-  if (!isForImport) return genesisMeant({ genesis: plan.genesis });
+  if (!isForImport) return requireGenesis({ genesis: plan.genesis });
   const configured = findChainConfig(loaded, plan)?.restore?.genesis;
-  return genesisMeant({ genesis: configured === undefined ? undefined : loaded?.path(configured) });
+  return requireGenesis({ genesis: configured === undefined ? undefined : loaded?.path(configured) });
 }
 
 /**

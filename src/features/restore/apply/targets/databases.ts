@@ -1,11 +1,11 @@
-import { holding } from '../../../backup/holding.ts';
-import { askedOr } from '../../../backup/in-progress.ts';
+import { withSetHold } from '../../../backup/hold-set.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { endUndoneRestore } from '../../plan/guard/markers.ts';
 import { recordRestoreMoves } from '../../plan/guard/moves.ts';
-import { forksAfterUndo } from '../../plan/other-nodes.ts';
-import { keepRestore } from '../../plan/record.ts';
-import { applyPlan } from '../apply.ts';
-import { type LeftByPlan, leftByPlan } from '../left-by-plan.ts';
+import { listForksAfterUndo } from '../../plan/other-nodes.ts';
+import { tryRecordRestore } from '../../plan/record.ts';
+import { applyPlan } from '../apply-plan.ts';
+import { listPartialDatabases, type PartialDatabase } from '../partial-restore.ts';
 import { previewPlan } from '../preview.ts';
 import { undoPlan } from '../undo.ts';
 import {
@@ -33,7 +33,7 @@ async function previewDatabases(job: SetJob): Promise<DatabasesPreviewed> {
   const { plan, options } = job;
   const databases = await previewPlan(plan, options);
   // If everything is in place, the node may already be running again.
-  if (databases.some(({ state }) => state.next !== 'nothing')) await options.refuseMisfits?.();
+  if (databases.some(({ state }) => state.next !== 'nothing')) await options.assertNoFork?.();
   return { kind: 'databases-previewed', status: getPreviewStatus(job, databases), plan, databases };
 }
 
@@ -41,10 +41,10 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
   const { ctx, plan, options } = job;
   const progress = await job.request.openProgress?.(listDumpComponents(plan));
   try {
-    const databases = await holding(ctx, options.vault, plan, 'restore', () =>
+    const databases = await withSetHold(ctx, options.vault, plan, 'restore', () =>
       applyPlan(plan, { ...options, ...createWarningCallbacks(ctx), ...(progress && { onStep: progress.onStep }) }),
     );
-    await keepRestore(ctx, options.vault, plan, {
+    await tryRecordRestore(ctx, options.vault, plan, {
       act: 'restored',
       by: options.fencedBy,
       databases: toRestoredRecords(databases),
@@ -62,7 +62,7 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
   }
 }
 
-const PARTIAL_STATES: Readonly<Record<LeftByPlan['state'], string>> = {
+const PARTIAL_STATES: Readonly<Record<PartialDatabase['state'], string>> = {
   part: 'half restored, beside the one in use',
   whole: 'restored, beside the one in use',
   'in-place': 'in place',
@@ -70,7 +70,7 @@ const PARTIAL_STATES: Readonly<Record<LeftByPlan['state'], string>> = {
 
 /** Warns of the databases that a failed restore has left. Reports nothing if the server does not answer. */
 async function reportPartialRestore(job: SetJob): Promise<void> {
-  const { answer: leftovers } = await askedOr(() => leftByPlan(job.plan, job.options), []);
+  const { answer: leftovers } = await queryWithFallback(() => listPartialDatabases(job.plan, job.options), []);
   if (leftovers.length === 0) return;
   const messages = [
     ...leftovers.map(
@@ -85,7 +85,7 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
   const databases = await undoPlan(plan, options);
   const hasChanged = databases.some(({ outcome }) => outcome !== 'untouched');
   if (hasChanged) {
-    await keepRestore(ctx, options.vault, plan, {
+    await tryRecordRestore(ctx, options.vault, plan, {
       act: 'undone',
       databases: toUndoneRecords(plan, databases),
       by: options.fencedBy,
@@ -94,6 +94,6 @@ async function undoDatabases({ ctx, plan, request, options, guard }: SetJob): Pr
   await endUndoneRestore(guard, plan, request.planFile);
   // Without an old database or an earlier undo, nothing shows whether the plan was ever applied.
   const isUndone = hasChanged || databases.some(({ takenBackAt }) => takenBackAt !== undefined);
-  const forks = isUndone ? await forksAfterUndo(ctx, plan) : [];
+  const forks = isUndone ? await listForksAfterUndo(ctx, plan) : [];
   return { kind: 'databases-undone', status: isUndone ? 'undone' : 'not-undone', plan, databases, forks };
 }

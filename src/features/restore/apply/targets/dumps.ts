@@ -2,10 +2,10 @@ import { isMissingRequiredObject } from '../../../../core/restore/left-out.ts';
 import { getDatabaseNames, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
-import { removeCommand } from '../../plan/left-databases.ts';
-import type { Applied, ApplyOptions } from '../apply.ts';
-import type { Preview } from '../preview.ts';
-import type { Undone } from '../undo.ts';
+import { formatRemoveCommand } from '../../plan/leftover-databases.ts';
+import type { ApplyOptions, RestoredDatabase } from '../apply-plan.ts';
+import type { DatabasePreview } from '../preview.ts';
+import type { UndoneDatabase } from '../undo.ts';
 import type { PreviewStatus, RestoredDumps, RestoreStatus } from './results.ts';
 import type { SetJob } from './set-job.ts';
 
@@ -23,7 +23,7 @@ export const createWarningCallbacks = ({ report }: BaseContext): Pick<ApplyOptio
 /** Connected clients only block a dry run that claims the node is stopped. Without that claim, the node may still run. */
 export function getPreviewStatus(
   { statement }: SetJob,
-  previews: readonly Preview[],
+  previews: readonly DatabasePreview[],
   hasOtherWriters = false,
 ): PreviewStatus {
   const isInUse = hasOtherWriters || previews.some(({ visitors }) => visitors.length > 0);
@@ -31,16 +31,16 @@ export function getPreviewStatus(
   return previews.some(({ doubts }) => doubts.length > 0) ? 'uncertain' : 'previewed';
 }
 
-export const getRestoreStatus = (databases: readonly Applied[]): RestoreStatus =>
+export const getRestoreStatus = (databases: readonly RestoredDatabase[]): RestoreStatus =>
   databases.some(({ leftOut }) => isMissingRequiredObject(leftOut)) ? 'incomplete' : 'restored';
 
 /** Adds the commands that undo the restore and that remove the old databases. */
-export function toRestoredDumps(job: SetJob, databases: readonly Applied[]): RestoredDumps {
+export function toRestoredDumps(job: SetJob, databases: readonly RestoredDatabase[]): RestoredDumps {
   const retained = databases.flatMap(({ keptAs }) => keptAs ?? []);
   return {
     databases,
     undoCommand: formatUndoCommand(job),
-    removeCommand: retained.length === 0 ? undefined : removeCommand(job.ctx, retained),
+    removeCommand: retained.length === 0 ? undefined : formatRemoveCommand(job.ctx, retained),
   };
 }
 
@@ -50,11 +50,11 @@ export function formatUndoCommand({ ctx, request }: SetJob): string {
 }
 
 /** The databases for the vault's record of a restore. */
-export const toRestoredRecords = (databases: readonly Applied[]) =>
+export const toRestoredRecords = (databases: readonly RestoredDatabase[]) =>
   databases.map(({ component, database, keptAs }) => ({ component, database, keptAs }));
 
 /** The databases for the vault's record of an undo. */
-export const toUndoneRecords = (plan: RestorePlan, databases: readonly Undone[]) =>
+export const toUndoneRecords = (plan: RestorePlan, databases: readonly UndoneDatabase[]) =>
   databases.map(({ component, keptAs }) => ({
     component,
     database: getDatabaseNames(plan).get(component) ?? component,

@@ -5,12 +5,18 @@ import type { NodePorts } from '../../../../protocols/fetched.ts';
 import type { SetNode } from '../../../../protocols/node-schema.ts';
 import { getSetLedger, listFetchedComponents } from '../../../../protocols/registry.ts';
 import { recordTakeover } from '../../../../vault/takeovers.ts';
-import { GATE, whileHalted } from '../../../backup/capture/halts.ts';
-import { haltPorts, startStoppedFirst } from '../../../backup/halts.ts';
-import { holding } from '../../../backup/holding.ts';
+import { GATE, withServiceStopped } from '../../../backup/capture/halts.ts';
+import { createHaltPorts, restartStoppedNodesOrWarn } from '../../../backup/halted-nodes.ts';
+import { withSetHold } from '../../../backup/hold-set.ts';
 import { createNodePorts } from '../../../shared/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { isIncomplete, preflightPlan, provePlan, putBackPlan, type RunningNodeOptions } from '../running-node.ts';
+import {
+  isIncomplete,
+  preflightPlan,
+  type RunningNodeOptions,
+  restoreIntoNode,
+  verifyNodePlan,
+} from '../running-node.ts';
 import type { NodePreviewed, NodeRestored } from './results.ts';
 import type { SetJob } from './set-job.ts';
 import type { RestoreTarget } from './target.ts';
@@ -28,7 +34,7 @@ export const nodeTarget: RestoreTarget<SetJob> = {
 async function previewNode(job: SetJob): Promise<NodePreviewed> {
   const { plan } = job;
   const { options, warnings, warn } = prepareRunningNode(job);
-  const { evidence: fence } = await provePlan(plan, options);
+  const { evidence: fence } = await verifyNodePlan(plan, options);
   const status = fence.state === 'active' ? 'blocked' : 'previewed';
   if (status === 'previewed' && !(await preflightPlan(plan, options))) {
     warn('without --identity, the node’s blocks and wallet are not compared with the set');
@@ -43,13 +49,13 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
   const gate = getSetLedger(node.protocol).gate?.(node);
   // A killed restore may have left the gate closed.
   if (gate !== undefined)
-    await startStoppedFirst(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
+    await restartStoppedNodesOrWarn(ctx, ctx.clock, (message) => ctx.report({ type: 'warning', message }));
   const withGateClosed = async <T>(work: () => Promise<T>): Promise<T> => {
     if (gate === undefined) return await work();
     const halted = { node: node.name, component: GATE };
-    return (await whileHalted(halted, gate, haltPorts(ctx, ctx.clock), ctx.signal, work)).value;
+    return (await withServiceStopped(halted, gate, createHaltPorts(ctx, ctx.clock), ctx.signal, work)).value;
   };
-  const putBack = async (component: string, bytes: Uint8Array) => {
+  const importComponent = async (component: string, bytes: Uint8Array) => {
     const restore = findFetchedComponent(node, component)?.restoreIntoNode;
     if (restore !== undefined) return await withGateClosed(() => restore(bytes, ports));
     throw new UsageError(
@@ -58,8 +64,8 @@ async function applyNode(job: SetJob): Promise<NodeRestored> {
     );
   };
   const record = (takeover: Omit<Takeover, 'format' | 'n'>) => tryRecordTakeover(job, takeover);
-  const { taken: components, fence } = await holding(ctx, options.vault, plan, 'restore', () =>
-    putBackPlan(plan, { ...options, putBack, record, ...(statement && { statement }) }),
+  const { imports: components, fence } = await withSetHold(ctx, options.vault, plan, 'restore', () =>
+    restoreIntoNode(plan, { ...options, importComponent, record, ...(statement && { statement }) }),
   );
   const status = isIncomplete(components) ? 'incomplete' : 'restored';
   return { kind: 'node-restored', status, plan, components, fence, statement, warnings };
@@ -100,11 +106,11 @@ function assertSameAddress({ components }: RestorePlan, node: SetNode): void {
 function createFence(node: SetNode, ports: NodePorts, warn: (message: string) => void): RunningNodeOptions['fence'] {
   const fence = getSetLedger(node.protocol).fence;
   if (fence === undefined) return undefined;
-  const hold = async (old: OldNode) => {
+  const pauseNewNode = async (old: OldNode) => {
     const message = await fence.pauseNewNode(node, old, ports);
     if (message !== undefined) warn(message);
   };
-  return { look: (old) => fence.inspect(node, old, ports), hold };
+  return { inspect: (old) => fence.inspect(node, old, ports), pauseNewNode };
 }
 
 /** Only warns if this user may not write to the vault: the restore's result has the same evidence. */

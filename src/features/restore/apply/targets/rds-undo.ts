@@ -6,9 +6,9 @@ import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { endUndoneRestore } from '../../plan/guard/markers.ts';
-import { copiesFor } from '../../plan/rds.ts';
+import { openPlanSnapshotCopies } from '../../plan/rds.ts';
 import { FenceMissing, PlanOutdated } from '../errors.ts';
-import { rdsTargets } from '../snapshots.ts';
+import { listRdsTargets } from '../snapshots.ts';
 import { undoPlan } from '../undo.ts';
 import { listDumpComponents, toUndoneRecords } from './dumps.ts';
 import type { RdsUndone } from './results.ts';
@@ -20,7 +20,7 @@ import type { SetJob } from './set-job.ts';
  */
 export async function undoRds({ ctx, plan, request, options, guard }: SetJob): Promise<RdsUndone> {
   const { vault, fencedBy } = options;
-  const rds = await copiesFor(plan);
+  const rds = await openPlanSnapshotCopies(plan);
   const digest = computePlanDigest(plan);
   const log = await readRestoreLog(vault, plan.node);
   const ownEntries = log.filter((entry) => entry.plan === digest);
@@ -56,7 +56,7 @@ export async function undoRds({ ctx, plan, request, options, guard }: SetJob): P
 /** Each restored instance with the one that it replaced, which after an earlier restore is not the snapshot's source. */
 function listReplacements(plan: RestorePlan, ownEntries: readonly RestoreEntry[]): RdsUndone['copies'] {
   const moves = ownEntries.findLast(({ act }) => act === 'moved')?.sources ?? [];
-  return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
+  return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const inUse = moves.find((move) => move.component === component)?.replaces[0];
     const old = /^rds:\w+:(.+)$/.exec(inUse ?? '')?.[1] ?? log?.source ?? snapshot.source;
     return { component, kind: snapshot.kind, identifier: beside, old };
@@ -65,7 +65,7 @@ function listReplacements(plan: RestorePlan, ownEntries: readonly RestoreEntry[]
 
 /** Throws `PlanOutdated` if one of the plan's RDS components was restored after `applied`, and that was not undone. */
 function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], applied: RestoreEntry): void {
-  const components = new Set(rdsTargets(plan).map(([component]) => component));
+  const components = new Set(listRdsTargets(plan).map(([component]) => component));
   const restores = log.filter(
     ({ databases }) => databases?.some(({ component }) => components.has(component)) === true,
   );
@@ -78,7 +78,7 @@ function assertNoLaterRestore(plan: RestorePlan, log: readonly RestoreEntry[], a
 }
 
 function createNothingToUndoError(plan: RestorePlan): UsageError {
-  const created = new Set(rdsTargets(plan).map(([, { beside }]) => beside));
+  const created = new Set(listRdsTargets(plan).map(([, { beside }]) => beside));
   return new UsageError(
     'the vault has no record that this plan was applied, and the old instances have not changed: there is nothing to undo',
     `Go on using the old endpoints, and delete what was made: ${[...created].join(', ')}.`,

@@ -1,13 +1,19 @@
 import { findComponentRestorePoint, type RestorePlan } from '../../../../core/restore/plan.ts';
-import { holding } from '../../../backup/holding.ts';
+import { withSetHold } from '../../../backup/hold-set.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { recordRestoreMoves } from '../../plan/guard/moves.ts';
-import { haveWriters, type OldClients, oldClients, refuseWriters, unknownClients } from '../../plan/old-clients.ts';
-import { copiesFor, snapshotPorts } from '../../plan/rds.ts';
-import { keepRestore } from '../../plan/record.ts';
-import { type Applied, applyPlan } from '../apply.ts';
+import {
+  assertNoWriters,
+  describeUnknownClients,
+  hasWriters,
+  type OldClients,
+  queryOldClients,
+} from '../../plan/old-clients.ts';
+import { createSnapshotPorts, openPlanSnapshotCopies } from '../../plan/rds.ts';
+import { tryRecordRestore } from '../../plan/record.ts';
+import { applyPlan, type RestoredDatabase } from '../apply-plan.ts';
 import { previewPlan } from '../preview.ts';
-import { previewSnapshots, type RestoredCopy, rdsTargets, restoreSnapshots } from '../snapshots.ts';
+import { listRdsTargets, previewSnapshots, type RestoredCopy, restoreSnapshots } from '../snapshots.ts';
 import {
   createWarningCallbacks,
   getPreviewStatus,
@@ -27,9 +33,9 @@ export const rdsTarget: RestoreTarget<SetJob> = { preview: previewRds, apply: ap
 async function previewRds(job: SetJob): Promise<RdsPreviewed> {
   const { ctx, plan, prepared, options } = job;
   const copies = await previewSnapshots(plan, await openSnapshotOptions(job));
-  const old = await oldClients(ctx, prepared, rdsTargets(plan));
+  const old = await queryOldClients(ctx, prepared, listRdsTargets(plan));
   const databases = listDumpComponents(plan).length > 0 ? await previewPlan(plan, options) : [];
-  const status = getPreviewStatus(job, databases, haveWriters(old));
+  const status = getPreviewStatus(job, databases, hasWriters(old));
   return { kind: 'rds-previewed', status, plan, copies, old, databases };
 }
 
@@ -38,9 +44,10 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
   const snapshotOptions = { ...(await openSnapshotOptions(job)), onStep: createStepReporter(ctx) };
   // Without a fence confirmation, `restoreSnapshots` refuses the restore anyway.
   if (options.fencedBy !== undefined) {
-    for (const message of unknownClients(await checkOldInstances(job))) ctx.report({ type: 'warning', message });
+    for (const message of describeUnknownClients(await checkOldInstances(job)))
+      ctx.report({ type: 'warning', message });
   }
-  const { databases, ...snapshots } = await holding(ctx, options.vault, plan, 'restore', async () => {
+  const { databases, ...snapshots } = await withSetHold(ctx, options.vault, plan, 'restore', async () => {
     const { readings, ...restored } = await restoreSnapshots(plan, snapshotOptions);
     // The snapshots can take hours, so a writer may have connected meanwhile.
     await checkOldInstances(job);
@@ -65,13 +72,13 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
 
 async function openSnapshotOptions({ ctx, plan, prepared, options }: SetJob) {
   const { onStep: _, ...shared } = options;
-  return { ...shared, copies: await copiesFor(plan), ...snapshotPorts(ctx, prepared) };
+  return { ...shared, copies: await openPlanSnapshotCopies(plan), ...createSnapshotPorts(ctx, prepared) };
 }
 
 /** Resolves to the clients of the instances that the plan replaces. Rejects with `TargetInUse` if one may write. */
 async function checkOldInstances({ ctx, plan, prepared }: SetJob): Promise<OldClients[]> {
-  const old = await oldClients(ctx, prepared, rdsTargets(plan));
-  refuseWriters(old);
+  const old = await queryOldClients(ctx, prepared, listRdsTargets(plan));
+  assertNoWriters(old);
   return old;
 }
 
@@ -87,13 +94,13 @@ function createStepReporter(ctx: BaseContext): (component: string, text: string)
 function recordRdsRestore(
   { ctx, plan, options }: SetJob,
   copies: readonly RestoredCopy[],
-  databases: readonly Applied[],
+  databases: readonly RestoredDatabase[],
 ): Promise<void> {
   const instances = copies.map(({ component, identifier, old }) => {
     const to = findComponentRestorePoint(plan, component);
     return { component, database: identifier, keptAs: old, ...(to !== undefined && { to }) };
   });
-  return keepRestore(ctx, options.vault, plan, {
+  return tryRecordRestore(ctx, options.vault, plan, {
     act: 'restored',
     by: options.fencedBy,
     databases: [...instances, ...toRestoredRecords(databases)],

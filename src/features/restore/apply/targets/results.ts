@@ -2,12 +2,12 @@ import type { ChainRestorePlan, Conflict, Survivor } from '../../../../core/rest
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { FenceEvidence, Statement } from '../../../../core/restore/takeover.ts';
 import type { OldClients } from '../../plan/old-clients.ts';
-import type { Applied } from '../apply.ts';
+import type { RestoredDatabase } from '../apply-plan.ts';
 import type { RestoredChain } from '../chain/restore.ts';
-import type { Preview } from '../preview.ts';
-import type { PutBack } from '../running-node.ts';
+import type { DatabasePreview } from '../preview.ts';
+import type { NodeImport } from '../running-node.ts';
 import type { CopyPreview, RestoredCopy, SnapshotsRestored } from '../snapshots.ts';
-import type { Undone } from '../undo.ts';
+import type { UndoneDatabase } from '../undo.ts';
 import type { VolumeDatabase } from '../volumes.ts';
 
 /** `blocked`: the old node is still active, so the restore would be refused. `uncertain`: the restore could fail. */
@@ -37,11 +37,11 @@ interface Result<Kind, Status, Plan = RestorePlan> {
 }
 
 export interface DatabasesPreviewed extends Result<'databases-previewed', PreviewStatus> {
-  readonly databases: readonly Preview[];
+  readonly databases: readonly DatabasePreview[];
 }
 
 export interface RestoredDumps {
-  readonly databases: readonly Applied[];
+  readonly databases: readonly RestoredDatabase[];
   readonly undoCommand: string;
   /** Removes the old databases; undefined if there are none. */
   readonly removeCommand: string | undefined;
@@ -51,7 +51,7 @@ export interface DatabasesRestored extends Result<'databases-restored', RestoreS
 
 /** `not-undone`: nothing shows that the plan was ever applied. */
 export interface DatabasesUndone extends Result<'databases-undone', 'undone' | 'not-undone'> {
-  readonly databases: readonly Undone[];
+  readonly databases: readonly UndoneDatabase[];
   /** The conflicts with other nodes that the undo has caused, one sentence each. */
   readonly forks: readonly string[];
 }
@@ -59,7 +59,7 @@ export interface DatabasesUndone extends Result<'databases-undone', 'undone' | '
 export interface RdsPreviewed extends Result<'rds-previewed', PreviewStatus> {
   readonly copies: readonly CopyPreview[];
   readonly old: readonly OldClients[];
-  readonly databases: readonly Preview[];
+  readonly databases: readonly DatabasePreview[];
 }
 
 /** `unchecked`: the positions of some restored instances could not be read. */
@@ -75,7 +75,7 @@ export interface RdsRestored
 
 export interface RdsUndone extends Result<'rds-undone', 'undone'> {
   readonly copies: readonly Omit<RestoredCopy, 'endpoint'>[];
-  readonly databases: readonly Undone[];
+  readonly databases: readonly UndoneDatabase[];
   readonly isDeployed: boolean;
 }
 
@@ -84,7 +84,7 @@ export interface VolumesPreviewed extends Result<'volumes-previewed', 'previewed
 }
 
 export interface VolumesRestored extends Result<'volumes-restored', 'restored'> {
-  readonly databases: readonly Pick<Applied, 'component' | 'database' | 'keptAs'>[];
+  readonly databases: readonly Pick<RestoredDatabase, 'component' | 'database' | 'keptAs'>[];
 }
 
 export interface NodePreviewed extends Result<'node-previewed', 'previewed' | 'blocked'> {
@@ -93,7 +93,7 @@ export interface NodePreviewed extends Result<'node-previewed', 'previewed' | 'b
 }
 
 export interface NodeRestored extends Result<'node-restored', RestoreStatus> {
-  readonly components: readonly PutBack[];
+  readonly components: readonly NodeImport[];
   readonly fence: FenceEvidence;
   readonly statement: Statement | undefined;
   readonly warnings: readonly string[];

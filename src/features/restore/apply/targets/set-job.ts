@@ -12,9 +12,9 @@ import { openPlanVault } from '../../../shared/vaults.ts';
 import { createStatement } from '../../fence-statement.ts';
 import type { GuardContext } from '../../plan/guard/entries.ts';
 import { beginNetworkRestore } from '../../plan/guard/markers.ts';
-import { misfitsOf, NetworkWouldFork } from '../../plan/other-nodes.ts';
-import { restoreSources } from '../../plan/sources.ts';
-import type { ApplyOptions } from '../apply.ts';
+import { findNodeConflicts, NetworkWouldFork } from '../../plan/other-nodes.ts';
+import { resolveRestoreSources } from '../../plan/sources.ts';
+import type { ApplyOptions } from '../apply-plan.ts';
 import type { ApplyRequest } from './target.ts';
 
 /** What every target needs to restore a set. */
@@ -37,7 +37,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
   }
   // The node is stopped and cannot be asked for its databases' names, so they come from the plan.
   const prepared = await prepareNode(ctx, getNode(ctx.config, plan.node), getDatabaseNames(plan));
-  const sources = await restoreSources(ctx, prepared);
+  const sources = await resolveRestoreSources(ctx, prepared);
   const decrypt = await openDecryption(ctx, request.identity);
   const vault = await openPlanVault(ctx, plan);
   const publicKeys = await ctx.readTrustedKeys();
@@ -51,7 +51,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     environment: ctx.childEnv,
     clock: ctx.clock,
     signal: ctx.signal,
-    refuseMisfits: () => assertNoFork(ctx, plan, { vault, publicKeys }),
+    assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),
     onBegin: () => beginNetworkRestore(guard, plan, request.planFile),
     ...(decrypt !== undefined && { decrypt }),
     ...(statement !== undefined && { fencedBy: formatStatement(statement) }),
@@ -66,8 +66,8 @@ async function assertNoFork(
 ): Promise<void> {
   // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
   if (plan.partOf !== undefined) return;
-  const conflicts = await misfitsOf(ctx, listPlannedChoices(plan), trust);
-  const certain = conflicts.filter(({ isProved }) => isProved).map(({ text }) => text);
+  const conflicts = await findNodeConflicts(ctx, listPlannedChoices(plan), trust);
+  const certain = conflicts.filter(({ isCertain: isProved }) => isProved).map(({ text }) => text);
   if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
 }
 

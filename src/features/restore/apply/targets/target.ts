@@ -1,7 +1,7 @@
 import type { ChainHazard } from '../../../../core/restore/chain-plan.ts';
 import type { FenceConfirmation } from '../../fence-statement.ts';
 import type { AnyPlan } from '../../plan-file.ts';
-import type { RestoreStep } from '../apply.ts';
+import type { RestoreStep } from '../apply-plan.ts';
 import type { ApplyResult } from './results.ts';
 
 export interface ApplyRequest {

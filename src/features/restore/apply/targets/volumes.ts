@@ -1,7 +1,7 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { holding } from '../../../backup/holding.ts';
-import { keepRestore } from '../../plan/record.ts';
-import { describeVolumeDatabase, lookAtVolumes, proveVolumes, type VolumeDatabase } from '../volumes.ts';
+import { withSetHold } from '../../../backup/hold-set.ts';
+import { tryRecordRestore } from '../../plan/record.ts';
+import { describeVolumeDatabase, inspectVolumes, type VolumeDatabase, verifyVolumes } from '../volumes.ts';
 import { databasesTarget } from './databases.ts';
 import type { ApplyResult } from './results.ts';
 import type { SetJob } from './set-job.ts';
@@ -20,7 +20,7 @@ export const volumesTarget: RestoreTarget<SetJob> = {
 
 async function previewVolumes(job: SetJob): Promise<ApplyResult> {
   const { plan, options } = job;
-  const volumes = await lookAtVolumes(plan, options);
+  const volumes = await inspectVolumes(plan, options);
   if (hasOnlyVolumes(plan)) return { kind: 'volumes-previewed', status: 'previewed', plan, volumes };
   return continueWithDumps(job, volumes, databasesTarget.preview);
 }
@@ -29,10 +29,10 @@ async function applyVolumes(job: SetJob): Promise<ApplyResult> {
   const { ctx, plan, options } = job;
   // The restore began when a person replaced the volumes, so it is recorded before any check.
   if (job.statement !== undefined) await options.onBegin?.();
-  const volumes = await holding(ctx, options.vault, plan, 'restore', () => proveVolumes(plan, options));
+  const volumes = await withSetHold(ctx, options.vault, plan, 'restore', () => verifyVolumes(plan, options));
   if (!hasOnlyVolumes(plan)) return continueWithDumps(job, volumes, databasesTarget.apply);
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
-  await keepRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
+  await tryRecordRestore(ctx, options.vault, plan, { act: 'restored', databases, by: options.fencedBy });
   return { kind: 'volumes-restored', status: 'restored', plan, databases };
 }
 

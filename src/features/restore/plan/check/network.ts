@@ -10,10 +10,16 @@ import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
 import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
-import { restoresOn } from '../../apply/marks.ts';
-import { type ConfiguredPart, configuredParts, listInvariants, readCurrentPosition, withSnapshot } from '../parts.ts';
+import { listCompletedRestores } from '../../apply/marks.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredParts,
+  listInvariants,
+  readCurrentPosition,
+  withSnapshot,
+} from '../parts.ts';
 import { reachInRds } from '../rds.ts';
-import { secondsOf } from '../tolerance.ts';
+import { getWaitSeconds } from '../tolerance.ts';
 
 /** The state of a network during its restore. */
 export interface NetworkComparison {
@@ -48,7 +54,7 @@ export async function checkNetwork(
   const moved = new Set(
     planned.flatMap(({ id, choice }) => (choice.kind === 'set' || choice.kind === 'time' ? [id] : [])),
   );
-  const configured = configuredParts(ctx);
+  const configured = listConfiguredParts(ctx);
   const invariants = listInvariants(configured);
   const nodes = new Map<string, PreparedNode>();
   const inspected: InspectedPart[] = [];
@@ -216,7 +222,7 @@ async function readRestoreTime(
   environment: RestoredDatabase['environment'],
 ): Promise<number | undefined> {
   const artifact = components.find((each) => each.component === component)?.artifact.sha256;
-  const done = (await restoresOn(source, { environment })).filter((each) => {
+  const done = (await listCompletedRestores(source, { environment })).filter((each) => {
     return each.set === set && each.artifact === artifact && Date.parse(each.at) >= Date.parse(createdAt);
   });
   return done.length === 0 ? undefined : Math.max(...done.map(({ at }) => Date.parse(at)));
@@ -234,7 +240,7 @@ export async function readWaits(
     const rule = known.find(({ id }) => id === wait.id);
     if (rule === undefined) continue;
     const { queries, reached } = rule;
-    const needed = { stoppedBy: since, seconds: secondsOf(rule, plan.toleranceSeconds) };
+    const needed = { stoppedBy: since, seconds: getWaitSeconds(rule, plan.toleranceSeconds) };
     const facts = await withSnapshot(source, environment, (query) => query(queries));
     found.push({ ...wait, progress: computeWaitProgress(reached(facts), needed) });
   }

@@ -9,7 +9,13 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';
 import { type NetworkComparison, readWaits, withPlannedTime } from '../check/network.ts';
-import { type ConfiguredPart, configuredParts, listInvariants, readCurrentPosition, withSnapshot } from '../parts.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredParts,
+  listInvariants,
+  readCurrentPosition,
+  withSnapshot,
+} from '../parts.ts';
 import { findMembers, listWaits } from './duties.ts';
 import { getComponentConfig, readSurvivor } from './successors.ts';
 
@@ -41,7 +47,7 @@ export async function checkFailover(
   plan: FailoverPlan,
   options: WaitOptions = {},
 ): Promise<CheckedFailover> {
-  const parts = configuredParts(ctx);
+  const parts = listConfiguredParts(ctx);
   const invariants = listInvariants(parts);
   const moves = new Map(plan.moves.map((move) => [move.id, move]));
   // Components that are ahead, and their readers, are restored from a set by a separate plan.

@@ -11,7 +11,7 @@ import type { BaseContext, Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { PlanUnreadable, readCheckablePlan } from '../../plan-file.ts';
-import { configuredParts, listInvariants } from '../parts.ts';
+import { listConfiguredParts, listInvariants } from '../parts.ts';
 import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
@@ -67,7 +67,7 @@ export async function endNetworkRestore(
     const goingBack = listRolledBackParts(plan);
     if (open.length > 0 && (await countRestored(vault, plan)) < goingBack.length) return;
     // Include unchanged parts that were compared: an earlier plan, which this one supersedes, may have restored them.
-    const configured = configuredParts(ctx);
+    const configured = listConfiguredParts(ctx);
     const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
     const compared = new Set([...moved, ...listAffectedParts(configured, listInvariants(configured), moved)]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));

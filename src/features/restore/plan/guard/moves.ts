@@ -21,7 +21,7 @@ import {
 import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
-import { rdsTargets } from '../../apply/snapshots.ts';
+import { listRdsTargets } from '../../apply/snapshots.ts';
 import type { ConfiguredPart } from '../parts.ts';
 import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
 
@@ -75,7 +75,7 @@ interface PreviousAddresses {
  * the set's source is only one of them.
  */
 function listRdsMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddresses): Move[] {
-  return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
+  return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
     const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
     const earlier = guard.moves.findLast((move) => move.component === component)?.at;

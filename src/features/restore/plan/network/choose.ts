@@ -4,7 +4,7 @@ import { includeReaders } from '../../../../core/restore/network-plan.ts';
 import { addPointStates } from '../../../../core/restore/points.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
-import { type ConfiguredPart, configuredParts, listInvariants, resolvePartIds } from '../parts.ts';
+import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from '../parts.ts';
 import { mapArchivedServers, type Points, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
 import { type PartSurvey, surveyParts } from '../survey-parts.ts';
@@ -33,7 +33,7 @@ export async function chooseNetworkStates(
   request: RestorePlanRequest,
   options: SurveyOptions,
 ): Promise<NetworkChoice> {
-  const configured = configuredParts(ctx);
+  const configured = listConfiguredParts(ctx);
   const lost = resolvePartIds(configured, request.lost ?? []);
   const invariants = listInvariants(configured);
   const servers = request.at === undefined ? new Map<string, string>() : mapArchivedServers(configured);

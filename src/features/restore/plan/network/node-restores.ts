@@ -7,7 +7,7 @@ import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
 import { loadVerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
-import { takenAt } from '../../apply/age.ts';
+import { getCaptureStart } from '../../apply/age.ts';
 import { formatApplyCommands } from '../commands.ts';
 import { runPreflight } from '../node/preflight.ts';
 import { buildSetPlan } from '../node/set-plan.ts';
@@ -70,7 +70,7 @@ async function planSetRestore(
   const plan = { ...decided, partOf: NETWORK_PLAN_FILE, foreseen: await runPreflight(ctx, decided, verified) };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
   const { restore } = getSetPolicy(ctx, node).protocolNamed(decided.protocol);
-  const until = Instant.parse(getUsableDeadline(to ?? takenAt(verified), restore).toISOString());
+  const until = Instant.parse(getUsableDeadline(to ?? getCaptureStart(verified), restore).toISOString());
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {
     plan,

@@ -20,7 +20,7 @@ import { readRestoreEntries } from '../../../../vault/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { formatPlanCommand } from '../commands.ts';
-import { configuredParts, readAgeLimit } from '../parts.ts';
+import { listConfiguredParts, readAgeLimit } from '../parts.ts';
 import { type PlannedPart, readNewestReceipt } from './members.ts';
 import { type AssessedParts, addSetStates, type BarePart, readStoredSets, type SurveyOptions } from './stored-sets.ts';
 
@@ -101,7 +101,7 @@ export async function readVaultNetwork(
   const names = [...new Set(lost.map((name) => name.split('/')[0] ?? ''))];
   const lostParts = await readVaultParts(vault, names);
   if (lostParts.length === 0) return undefined;
-  const configured = ctx !== undefined && ctx.config.network === lostParts[0]?.network ? configuredParts(ctx) : [];
+  const configured = ctx !== undefined && ctx.config.network === lostParts[0]?.network ? listConfiguredParts(ctx) : [];
   const isOther = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
   const outside = await readVaultParts(vault, (await listVaultNodes(vault)).filter(isOther));
   const all = [...lostParts, ...(await omitRenamed(vault, outside, [...lostParts, ...configured]))];

@@ -4,10 +4,10 @@ import { getProtocol } from '../../../../protocols/registry.ts';
 import { findSet } from '../../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySingleSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
-import { chooseFrom, createMissingKeyError, resolveSetNode } from '../choose-set.ts';
+import { chooseStoredSet, createMissingKeyError, resolveSetNode } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
 import { compareCandidates, readVaultNetwork, type VaultNetwork } from '../network/vault-nodes.ts';
-import { configuredParts, listInvariants } from '../parts.ts';
+import { listConfiguredParts, listInvariants } from '../parts.ts';
 import { mapPointsByComponent, resolveRestorePoints, timeOf } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
 import type { ChosenSet } from './set-plan.ts';
@@ -29,7 +29,7 @@ interface ChoiceOptions extends Pick<ChosenSet, 'vault' | 'now'> {
   readonly earlier: readonly string[];
 }
 
-/** Chooses the set, and any points in time, that one node is restored from. Rejects like `chooseFrom`. */
+/** Chooses the set, and any points in time, that one node is restored from. Rejects like `chooseStoredSet`. */
 export async function chooseNodeSet(
   ctx: VaultContext,
   request: RestorePlanRequest,
@@ -56,7 +56,7 @@ export async function chooseNodeSet(
     { ...verify, ...(isFromSet ? criteria : { accept }), now },
     earlier,
   );
-  const choice = await chooseFrom(node, criteria, now, {
+  const choice = await chooseStoredSet(node, criteria, now, {
     ...verify,
     ...getSetPolicy(configured, node),
     ...(network && isFromSet && { compared: compareCandidates(network, node, only) }),
@@ -77,7 +77,7 @@ async function chooseNodePoints(
   request: RestorePlanRequest,
   node: string,
 ): Promise<ReadonlyMap<string, Point>> {
-  const parts = ctx === undefined ? [] : configuredParts(ctx).filter((part) => part.node === node);
+  const parts = ctx === undefined ? [] : listConfiguredParts(ctx).filter((part) => part.node === node);
   if (ctx === undefined || parts.length === 0) throw new LogMissing(node, 'the config has no databases of it');
   const { points, unlogged } = await resolveRestorePoints(ctx, request, parts, listInvariants(parts));
   const [first] = unlogged;

@@ -11,7 +11,7 @@ export async function reportLedgerWarnings(
   { protocol, node, seq, set }: Pick<RestorePlan, 'protocol' | 'node' | 'seq' | 'set'>,
   vault: Vault,
 ): Promise<string[]> {
-  const checks = (getSetLedger(protocol).verbs ?? []).flatMap((command) => command.checkRestore ?? []);
+  const checks = (getSetLedger(protocol).commands ?? []).flatMap((command) => command.checkRestore ?? []);
   const manifest = checks.length === 0 ? undefined : await readManifest(vault, node, seq);
   if (manifest === undefined) return [];
   const found = await Promise.all(

@@ -8,9 +8,9 @@ import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { KEY_QUERIES, readNodeKeys } from '../../../../protocols/canton/keys.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
-import { askedOr } from '../../../backup/in-progress.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import type { Context } from '../../../shared/context.ts';
-import { prepareStoppedNode, withSnapshot } from '../parts.ts';
+import { prepareNodeAtNewestSet, withSnapshot } from '../parts.ts';
 
 /**
  * Describes the private keys that the node's newest set or its databases have, but the planned set does not. One line
@@ -56,8 +56,8 @@ async function queryCurrentKeys(
   components: readonly string[],
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const environment = ctx.childEnv;
-  const { answer: databases } = await askedOr(
-    async () => (await prepareStoppedNode(ctx, node, vault)).databases,
+  const { answer: databases } = await queryWithFallback(
+    async () => (await prepareNodeAtNewestSet(ctx, node, vault)).databases,
     new Map<string, PostgresSource>(),
   );
   const found = new Map<string, readonly string[]>();
@@ -65,7 +65,7 @@ async function queryCurrentKeys(
     const source = databases.get(component);
     if (source === undefined) return;
     const query = () => withSnapshot(source, environment, (each) => each(KEY_QUERIES));
-    const { answer: facts } = await askedOr<Facts | undefined>(query, undefined);
+    const { answer: facts } = await queryWithFallback<Facts | undefined>(query, undefined);
     const keys = facts && readNodeKeys(facts);
     if (keys !== undefined) found.set(component, keys.keys);
   });

@@ -4,7 +4,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { type PlannedPart, readOutsideMembers } from '../network/members.ts';
-import { configuredParts } from '../parts.ts';
+import { listConfiguredParts } from '../parts.ts';
 
 /** Reads the members that a single-node plan does not cover. Their own operators must check them. */
 export function readMembersOutsidePlan(
@@ -22,7 +22,7 @@ export function readMembersOutsidePlan(
     };
     return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
   });
-  const staying = (ctx === undefined ? [] : configuredParts(ctx)).filter(
+  const staying = (ctx === undefined ? [] : listConfiguredParts(ctx)).filter(
     ({ id }) => !restored.some((part) => part.id === id),
   );
   return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);

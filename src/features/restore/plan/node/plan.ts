@@ -8,14 +8,14 @@ import { loadTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { takenAt } from '../../apply/age.ts';
+import { getCaptureStart } from '../../apply/age.ts';
 import { type ChainPlanResult, planChainRestore } from '../../chain-plan.ts';
+import { resolveChain } from '../../chain-settings.ts';
 import { writePlan } from '../../plan-file.ts';
-import { chainMeant } from '../../settings.ts';
-import { nodesFor, withOwnNode } from '../choose-set.ts';
+import { applyDefaultNode, listRestorableNodes } from '../choose-set.ts';
 import { formatApplyCommands, formatPlanCommand } from '../commands.ts';
 import { compareOtherNodes, describeOtherNode } from '../network/vault-nodes.ts';
-import { misfitsOf } from '../other-nodes.ts';
+import { findNodeConflicts } from '../other-nodes.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
 import { chooseNodeSet, type NodeChoice } from './choose.ts';
@@ -40,10 +40,10 @@ export async function planNodeRestore(
 ): Promise<NodePlanResult | ChainPlanResult> {
   const now = ctx.clock.now();
   const vault = withReadCache(await ctx.openVault());
-  const request = await withOwnNode(ctx, original, await nodesFor(vault, original.set));
+  const request = await applyDefaultNode(ctx, original, await listRestorableNodes(vault, original.set));
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
   const chainSet = request.set === undefined ? undefined : await findChainSet(vault, request.set, request.node);
-  const chain = request.set === undefined ? await chainMeant(vault, request.node) : chainSet?.node;
+  const chain = request.set === undefined ? await resolveChain(vault, request.node) : chainSet?.node;
   if (chain !== undefined) {
     assertCompleteChain(chain, request);
     return planChainRestore(ctx, request, chain, vault, chainSet);
@@ -72,7 +72,7 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
   const plan = { ...addMemberSteps(decided, outside), foreseen: await runPreflight(configured, decided, set) };
 
   const choices = listPlannedChoices(plan);
-  const conflicts = sameNetwork === undefined ? [] : await misfitsOf(sameNetwork, choices, verify);
+  const conflicts = sameNetwork === undefined ? [] : await findNodeConflicts(sameNetwork, choices, verify);
   const otherNodes = network === undefined ? [] : compareOtherNodes(network, choices);
   const commandOptions = { vault: ctx.access.vault ?? vault.url, accept, identity };
   const aboutOthers = otherNodes.map((other) => {
@@ -92,7 +92,7 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
     plan,
     names,
     file,
-    until: getUsableDeadline(at ?? takenAt(set), policy).toISOString(),
+    until: getUsableDeadline(at ?? getCaptureStart(set), policy).toISOString(),
     misfits: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: chosen.passedOver,

@@ -2,7 +2,7 @@ import type { PassedOver } from '../../../../core/restore/choose-set.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { DrillRecord } from '../../../../core/sets/drill.ts';
 import type { OutsideMembers } from '../../../../core/sets/outside-members.ts';
-import type { NamesNow } from '../../apply/names-now.ts';
+import type { CurrentNames } from '../../apply/current-names.ts';
 import type { ApplyCommands } from '../commands.ts';
 import type { OtherNode } from '../network/vault-nodes.ts';
 
@@ -10,7 +10,7 @@ import type { OtherNode } from '../network/vault-nodes.ts';
 export interface PlannedNode extends ApplyCommands {
   readonly plan: RestorePlan;
   /** The names that a restore would use now, by component; empty if the databases are unreachable. */
-  readonly names: ReadonlyMap<string, NamesNow>;
+  readonly names: ReadonlyMap<string, CurrentNames>;
   readonly file: string;
   /** Conflicts with other nodes of the config, if those stay as they are. */
   readonly misfits: readonly string[];

@@ -13,7 +13,7 @@ import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { getNode, type LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { prepareNode } from '../../../shared/nodes.ts';
-import { restoreSources } from '../sources.ts';
+import { resolveRestoreSources } from '../sources.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 
@@ -26,7 +26,7 @@ export async function runPreflight(
   { proof }: VerifiedSet,
 ): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
-  const sources = ctx === undefined || placed.length === 0 ? undefined : await resolveRestoreSources(ctx, plan);
+  const sources = ctx === undefined || placed.length === 0 ? undefined : await resolvePlanSources(ctx, plan);
   // Query concurrently, because each server may hang until the connection times out.
   const all = await mapConcurrent(placed, async ({ component, target }): Promise<PreflightItems> => {
     const source = sources?.get(component);
@@ -113,13 +113,13 @@ function listManualRoleItems({ components }: RestorePlan, { receipts }: Verified
   });
 }
 
-async function resolveRestoreSources(
+async function resolvePlanSources(
   ctx: LoadedConfig,
   plan: RestorePlan,
 ): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
   try {
     const node = getNode(ctx.config, plan.node);
-    return await restoreSources(ctx, await prepareNode(ctx, node, getDatabaseNames(plan)));
+    return await resolveRestoreSources(ctx, await prepareNode(ctx, node, getDatabaseNames(plan)));
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

@@ -18,17 +18,17 @@ import { getProtocol, listFetchedComponents } from '../../../../protocols/regist
 import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../../backup/capture/positions.ts';
-import { askedOr } from '../../../backup/in-progress.ts';
+import { queryWithFallback } from '../../../backup/in-progress.ts';
 import { getNode } from '../../../shared/config.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import { goingOn } from '../../apply/earlier-plan.ts';
-import { type NamesNow, namesNow } from '../../apply/names-now.ts';
-import { type PlacesOptions, serverName } from '../../apply/places.ts';
+import { type CurrentNames, queryCurrentNames } from '../../apply/current-names.ts';
+import { type DestinationOptions, formatServerName } from '../../apply/destinations.ts';
+import { findPlanToContinue } from '../../apply/earlier-plan.ts';
 import { formatFetchCommand } from '../commands.ts';
 import { buildStopAndStartSteps } from '../deployment-steps.ts';
-import { prepareStopped } from '../prepare-stopped.ts';
-import { restoreSources } from '../sources.ts';
+import { prepareStoppedNode } from '../prepare-stopped.ts';
+import { resolveRestoreSources } from '../sources.ts';
 import { addVolumeSteps } from '../volumes/steps.ts';
 import { findRegionCopies, type RegionCopies } from './other-region.ts';
 
@@ -56,11 +56,11 @@ export async function buildSetPlan(
   request: SetPlanOptions,
   configured: Context | undefined,
   { set, accepted, vault, now }: ChosenSet,
-): Promise<{ plan: RestorePlan; names: ReadonlyMap<string, NamesNow> }> {
+): Promise<{ plan: RestorePlan; names: ReadonlyMap<string, CurrentNames> }> {
   const { network, node: name, protocol } = set.manifest.value;
   const known = configured !== undefined && (ctx.access.vault === undefined || configured.config.network === network);
   const found = known
-    ? await prepareStopped(configured, getNode(configured.config, name), vault, set.manifest)
+    ? await prepareStoppedNode(configured, getNode(configured.config, name), vault, set.manifest)
     : undefined;
   const { artifacts } = set.proof;
   const copies =
@@ -108,7 +108,7 @@ export async function buildSetPlan(
     found.node.node,
     formatClaimCommand,
   );
-  return { plan, names: await readNamesIfReachable(async () => namesNow(plan, set, await loadOptions())) };
+  return { plan, names: await readNamesIfReachable(async () => queryCurrentNames(plan, set, await loadOptions())) };
 }
 
 const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only' | 'fitting'> => ({
@@ -120,7 +120,7 @@ const pickSelection = ({ only, fitting }: SetPlanOptions): Pick<PlanInput, 'only
 async function planOrContinue(
   input: PlanInput,
   request: SetPlanOptions,
-  loadOptions: () => Promise<PlacesOptions>,
+  loadOptions: () => Promise<DestinationOptions>,
 ): Promise<RestorePlan> {
   try {
     return planRestore({ ...input, ...pickSelection(request) });
@@ -129,8 +129,8 @@ async function planOrContinue(
     const { only } = request;
     const complete = planRestore(input);
     const components = complete.components.filter(({ target }) => target.kind === 'database');
-    const { answer: rest } = await askedOr(
-      async () => goingOn({ ...complete, components }, only, await loadOptions()),
+    const { answer: rest } = await queryWithFallback(
+      async () => findPlanToContinue({ ...complete, components }, only, await loadOptions()),
       undefined,
     );
     if (rest === undefined) throw error;
@@ -138,8 +138,8 @@ async function planOrContinue(
   }
 }
 
-async function resolveTargetOptions(ctx: Context, node: PreparedNode): Promise<PlacesOptions> {
-  const sources = await restoreSources(ctx, node);
+async function resolveTargetOptions(ctx: Context, node: PreparedNode): Promise<DestinationOptions> {
+  const sources = await resolveRestoreSources(ctx, node);
   const source = (component: string): PostgresSource => {
     const found = sources.get(component);
     if (found === undefined) throw new NoTarget(component);
@@ -150,8 +150,8 @@ async function resolveTargetOptions(ctx: Context, node: PreparedNode): Promise<P
 
 /** Resolves to an empty map if the databases are unreachable. */
 async function readNamesIfReachable(
-  read: () => Promise<ReadonlyMap<string, NamesNow>>,
-): Promise<ReadonlyMap<string, NamesNow>> {
+  read: () => Promise<ReadonlyMap<string, CurrentNames>>,
+): Promise<ReadonlyMap<string, CurrentNames>> {
   try {
     return await read();
   } catch (error) {
@@ -185,7 +185,7 @@ function mergeNotes(...all: readonly Readonly<Record<string, string[]>>[]): Reco
 function listUnconfirmedNameNotes({
   node,
   silent,
-}: Awaited<ReturnType<typeof prepareStopped>>): Record<string, string[]> {
+}: Awaited<ReturnType<typeof prepareStoppedNode>>): Record<string, string[]> {
   if (silent === undefined) return {};
   const note = `${silent.message}; the database is the one that the set was captured from`;
   const queried = Object.entries(node.node.components).filter(([, { postgres }]) => postgres?.database !== undefined);
@@ -212,7 +212,7 @@ async function resolveTargets(
       targets[component] = { snapshot: copies?.get(component) ?? (await readSnapshotReference(vault, artifact)) };
     } else if (source !== undefined) {
       const volume = getVolumeSnapshotId(manifest.value, component);
-      targets[component] = { server: serverName(source), database: parseConnection(source).database, volume };
+      targets[component] = { server: formatServerName(source), database: parseConnection(source).database, volume };
     } else if (running !== undefined) {
       targets[component] = { node: running.source.at };
     } else {

@@ -4,10 +4,10 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { classifySetAge, getAgeWarning } from '../../../../core/restore/set-age.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { readManifest } from '../../../../vault/manifests.ts';
-import { upgradeSinceSet } from '../../../backup/synchronizer.ts';
 import { getNode, type LoadedConfig } from '../../../shared/config.ts';
 import type { BaseContext, Context } from '../../../shared/context.ts';
-import { usersSince } from '../users/since.ts';
+import { describeUpgradeSinceSet } from '../../../shared/network-upgrade.ts';
+import { describeUsersAddedSince } from '../users/added-users.ts';
 import { reportLedgerWarnings } from './ledger-warnings.ts';
 import { describeMissingKeys } from './missing-keys.ts';
 
@@ -31,13 +31,17 @@ export async function reportSetWarnings(
   const manifest = await readManifest(vault, name, seq);
   const isAccepted = accepted.some(({ hazard }) => hazard === 'old');
   const old = isAccepted ? undefined : getAgeWarning(classifySetAge(sealedAt, clock.now(), getRestorePolicy(node)));
-  const upgraded = manifest && (await upgradeSinceSet(node, manifest.value, signal));
+  const upgraded = manifest && (await describeUpgradeSinceSet(node, manifest.value, signal));
   const warnings = [
     ...[old, upgraded].flatMap((each) => (each === undefined ? [] : [`${set}: ${each}`])),
     ...(isChainNode(node) ? [] : await describeMissingKeys(configured, plan, node, vault)),
   ];
   for (const message of warnings) ctx.report({ type: 'warning', message });
-  return [...ledgerWarnings, ...warnings, ...(await usersSince(configured, plan, configured, vault, identity))];
+  return [
+    ...ledgerWarnings,
+    ...warnings,
+    ...(await describeUsersAddedSince(configured, plan, configured, vault, identity)),
+  ];
 }
 
 /** What the config says about sets to restore: how old they may be, and where the databases are. */

@@ -1,7 +1,7 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan, Target } from '../../../../core/restore/plan.ts';
 import { describeOutsideMembers } from '../../../../core/sets/outside-members.ts';
-import type { NamesNow } from '../../apply/names-now.ts';
+import type { CurrentNames } from '../../apply/current-names.ts';
 
 // The sentences that the runbooks share with the printed plans.
 
@@ -19,7 +19,7 @@ export const PREFLIGHT_TITLES = {
     'Left out unless the configuration has `superuser` beside `url`. A superuser can also run it in the restored database:',
 };
 
-export function describeTarget(target: Target, now: NamesNow | undefined): string {
+export function describeTarget(target: Target, now: CurrentNames | undefined): string {
   switch (target.kind) {
     case 'file':
       return `as a file, by \`${target.how}\``;

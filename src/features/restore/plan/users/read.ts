@@ -8,7 +8,7 @@ import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import { getNode, UnknownNode } from '../../../shared/config.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { refuseUnsound } from '../../apply/soundness.ts';
+import { assertValidSet } from '../../apply/valid-set.ts';
 
 /** The node of the config with the participant's JSON Ledger API. Throws `UnknownNode`. */
 export function getUsersNode(config: Config, name: string | undefined): CantonUsersNode {
@@ -31,7 +31,7 @@ export async function readVerifiedUsers(
   vault: Vault,
   identity: string | undefined,
 ): Promise<UsersDocument> {
-  refuseUnsound(set);
+  assertValidSet(set);
   const [captured] = set.proof.artifacts;
   if (captured === undefined) throw new TypeError(`${set.report.set} has no artifact`);
   const decrypt = await openDecryption(ctx, identity);

@@ -5,7 +5,7 @@ import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
 import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
 import { listFetchedComponents } from '../../../../protocols/registry.ts';
-import { databaseVolumes, volumesOf } from '../../../backup/own-snapshots.ts';
+import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapshots.ts';
 import { buildEbsSteps } from './ebs-steps.ts';
 
 /**
@@ -66,13 +66,13 @@ function findCurrentEbsVolume(
 ): string | undefined {
   if (node === undefined) return undefined;
   const fetched = listFetchedComponents(node).map(({ component, volume }) => [component, volume] as const);
-  const [, now] = [...fetched, ...databaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
+  const [, now] = [...fetched, ...getDatabaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
   return now !== undefined && 'ebs' in now && now.region === region ? now.ebs : undefined;
 }
 
 /** The kubeconfig's context of a claim, as the config names it now. */
 function findKubeContext(node: SetNode | undefined, namespace: string, claim: string): string | undefined {
-  const configured = node === undefined ? [] : volumesOf(node);
+  const configured = node === undefined ? [] : listNodeVolumes(node);
   const found = configured.find((each) => 'claim' in each && each.namespace === namespace && each.claim === claim);
   return found !== undefined && 'claim' in found ? found.context : undefined;
 }

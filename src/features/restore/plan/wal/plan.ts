@@ -7,7 +7,7 @@ import { groupPointsByServer, type Point } from '../../../../core/restore/points
 import type { Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
-import { standingOf } from '../../../backup/standing.ts';
+import { readNodeBackupStatus } from '../../../backup/node-status.ts';
 import type { Context } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { buildNodeSteps, type NodeSteps } from '../deployment-steps.ts';
@@ -20,8 +20,8 @@ import {
   writePlanFolder,
 } from '../network/plan-folder.ts';
 import { listOtherNodeCautions } from '../network/vault-nodes.ts';
-import { misfitsOf } from '../other-nodes.ts';
-import { type ConfiguredPart, configuredParts, listInvariants, resolvePartIds } from '../parts.ts';
+import { findNodeConflicts } from '../other-nodes.ts';
+import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from '../parts.ts';
 import { mapArchivedServers, resolveRestorePoints } from '../points.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../request.ts';
 import { formatServersRunbook } from '../runbooks/servers.ts';
@@ -34,7 +34,7 @@ export async function planServerRestore(
   ctx: Context,
   request: RestorePlanRequest,
 ): Promise<NetworkPlanResult | undefined> {
-  const all = configuredParts(ctx);
+  const all = listConfiguredParts(ctx);
   const archived = mapArchivedServers(all);
   const lost = archived.size === 0 ? undefined : selectLostParts(all, request);
   if (lost === undefined) return undefined;
@@ -101,7 +101,7 @@ async function compareWithOthers(
       protocolNamed: getProtocol,
     };
     const options = { ...verify, signal: ctx.signal, accept: [], now: ctx.clock.now() };
-    const conflicts = await misfitsOf(ctx, choices, verify);
+    const conflicts = await findNodeConflicts(ctx, choices, verify);
     for (const { text } of conflicts) ctx.report({ type: 'warning', message: text });
     return [
       ...conflicts.map(({ text }) => ({ kind: 'node' as const, about: text.split(':')[0] ?? '', text })),
@@ -126,7 +126,7 @@ async function findNewerSets(
   for (const { id, node, component } of parts) {
     const point = points.get(id);
     if (point?.server?.missing === undefined) continue;
-    const captured = Date.parse((await standingOf(vault, node, now)).capturedAt[component] ?? '');
+    const captured = Date.parse((await readNodeBackupStatus(vault, node, now)).capturedAt[component] ?? '');
     if (!(captured > point.at)) continue;
     const text = `its newest set is newer, from ${formatIsoSeconds(captured)}: a plan without --at may lose less`;
     cautions.push({ kind: 'set', about: id, text });

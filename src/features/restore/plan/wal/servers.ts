@@ -10,7 +10,7 @@ export interface ArchivedServer extends Stanza {
 }
 
 /** Undefined if the config names no archive for the component. */
-export function archivedServer(
+export function findArchivedServer(
   components: Readonly<Record<string, ComponentConfig>>,
   component: string,
 ): ArchivedServer | undefined {
@@ -20,8 +20,8 @@ export function archivedServer(
 }
 
 /** Identifies a server. Includes `via`, because different machines may use the same stanza name. */
-export const serverKey = ({ stanza, via }: Stanza): string => [...via, stanza].join(' ');
+export const getServerKey = ({ stanza, via }: Stanza): string => [...via, stanza].join(' ');
 
 /** Reads what pgBackRest has archived of a server. Rejects with `ArchiveUnusable`. */
-export const archiveOf = (ctx: Context, server: Stanza): Promise<Archive> =>
+export const readServerArchive = (ctx: Context, server: Stanza): Promise<Archive> =>
   readArchive(openBackrest(server, ctx.childEnv));

@@ -1,0 +1,137 @@
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { getMemberPrefix } from '../../core/names.ts';
+import type { Dumper } from '../../features/backup/capture/database-capture.ts';
+import { generateAgeIdentity } from '../../io/age.ts';
+import { parseConnection } from '../../io/postgres/connection.ts';
+import { dumpPglite, PLAIN_DUMP } from '../../io/postgres/dumps/pglite-dump.ts';
+import { NoPostgresTools } from '../../io/postgres/tool-folder.ts';
+import { createKeyFile } from '../../local/key-file-signer.ts';
+import type { CliContext } from '../command.ts';
+import { findAnvil } from './network/anvil.ts';
+import { type DemoChain, startDemoChain } from './network/chain.ts';
+import {
+  APP_URL_VARIABLE,
+  DEMO_NETWORK,
+  GENESIS_FILE,
+  PARTICIPANT_URL_VARIABLE,
+  renderDemoConfig,
+  SECRET_VARIABLE,
+} from './network/config.ts';
+import {
+  APP_DATABASE,
+  type Engine,
+  PARTICIPANT_DATABASE,
+  type PgliteEngine,
+  startPgliteEngine,
+  startPostgresEngine,
+} from './network/engines.ts';
+import { type DemoNetwork, startDemoNetwork } from './network/network.ts';
+
+/** The demo's folder, which is kept. Relative to the working directory. */
+export const DEMO_FOLDER = '.ledgerhold/demo';
+export const DEMO_FILES = {
+  config: `${DEMO_FOLDER}/ledgerhold.yaml`,
+  vault: `${DEMO_FOLDER}/vault`,
+  publicKey: `${DEMO_FOLDER}/public-key.pem`,
+  identity: `${DEMO_FOLDER}/identity.txt`,
+} as const;
+
+export const getMemberFolder = (member: string): string => `${DEMO_FOLDER}/members/${member}`;
+
+/** The folder of a member's files: a vault of its own. */
+export const getMemberVaultFolder = (member: string): string =>
+  `${getMemberFolder(member)}/${getMemberPrefix(DEMO_NETWORK, member)}`;
+
+/** A running toy validator, a chain, and a config for their backup. */
+export interface DemoSetup {
+  readonly network: DemoNetwork;
+  /** Undefined if the anvil package is not installed. */
+  readonly chain?: DemoChain;
+  /** The context for commands, with the demo's config and secrets. */
+  readonly cli: CliContext;
+  /** Used if there is no `pg_dump`. */
+  readonly dumper?: Dumper;
+  stop(): Promise<void>;
+}
+
+/** The toy validator's size and write rate: enough to show progress, while the demo takes about a minute. */
+const LOAD = { postgres: { megabytes: 32, updatesPerSecond: 100 }, pglite: { megabytes: 1, updatesPerSecond: 50 } };
+
+/** Starts the toy validator and the chain, on PGlite if PostgreSQL is missing. Deletes an earlier demo's files. */
+export async function startDemo(cli: CliContext, withoutPostgres: boolean): Promise<DemoSetup> {
+  const folder = join(cli.cwd, DEMO_FOLDER);
+  const recipient = await resetDemoFolder(cli, folder);
+  const engine = withoutPostgres ? await startPgliteEngine() : await startEngine(cli);
+  const network = await startDemoNetwork({ engine, ...LOAD[engine.kind], now: () => cli.clock.now() });
+  let chain: DemoChain | undefined;
+  const stop = async () => {
+    try {
+      await chain?.stop();
+    } finally {
+      await network.stop();
+    }
+  };
+  try {
+    chain = await startChain(cli, join(folder, GENESIS_FILE));
+    await writeFile(join(cli.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return {
+    network,
+    stop,
+    cli: withDemoConfig(cli, network),
+    ...(chain && { chain }),
+    ...(engine.kind === 'pglite' ? { dumper: createPgliteDumper(engine, network) } : {}),
+  };
+}
+
+/** Empties the demo's folder and generates new keys in it. Resolves to the age recipient. */
+async function resetDemoFolder({ cwd }: CliContext, folder: string): Promise<string> {
+  await rm(folder, { recursive: true, force: true });
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const { identity, recipient } = await generateAgeIdentity();
+  await writeFile(join(cwd, DEMO_FILES.identity), `${identity}\n`, { mode: 0o600 });
+  await writeFile(join(cwd, DEMO_FILES.publicKey), await createKeyFile(join(folder, 'signing-key.pem')));
+  return recipient;
+}
+
+const withDemoConfig = (cli: CliContext, network: DemoNetwork): CliContext => ({
+  ...cli,
+  flags: { ...cli.flags, config: DEMO_FILES.config },
+  env: { ...cli.env, ...buildSecretVariables(network) },
+});
+
+async function startChain({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {
+  const binary = findAnvil(import.meta.url);
+  return binary === undefined ? undefined : startDemoChain({ binary, genesis, signal });
+}
+
+async function startEngine({ signal }: CliContext): Promise<Engine> {
+  try {
+    return await startPostgresEngine(signal);
+  } catch (error) {
+    if (error instanceof NoPostgresTools) return startPgliteEngine();
+    throw error;
+  }
+}
+
+function buildSecretVariables({ engine, client }: DemoNetwork): Record<string, string> {
+  // PGlite has no address. This one appears in receipts, and is never called.
+  const getUrl = (database: string) =>
+    engine.kind === 'postgres' ? engine.server.url(database) : `postgres://demo@in-this-process/${database}`;
+  return {
+    [SECRET_VARIABLE]: client.clientSecret,
+    [APP_URL_VARIABLE]: getUrl(APP_DATABASE),
+    [PARTICIPANT_URL_VARIABLE]: getUrl(PARTICIPANT_DATABASE),
+  };
+}
+
+const createPgliteDumper = ({ app, participant }: PgliteEngine, { load }: DemoNetwork): Dumper => ({
+  content: PLAIN_DUMP,
+  describe: (source) => `plain dump of ${parseConnection(source).database}, a PGlite in this process`,
+  dump: (component, _source, options) =>
+    load.runWhilePaused(() => dumpPglite(component === 'participant' ? participant : app, options)),
+});

@@ -1,0 +1,145 @@
+import { formatCount } from '../../../core/format-count.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
+import type { TargetState } from '../../../core/restore/state.ts';
+import type { RestoredDatabase } from '../../../features/restore/apply/apply-plan.ts';
+import type { ApplyResult, DatabasesPreviewed } from '../../../features/restore/apply/targets/results.ts';
+import type { UndoneDatabase } from '../../../features/restore/apply/undo.ts';
+import { formatBytes } from '../../../features/shared/format.ts';
+import { formatCommands, formatList } from './steps.ts';
+
+export const renderPreviewTitle = ({ set }: RestorePlan): string => `${set} is valid. Nothing has been changed.`;
+
+export function renderDatabasesPreview({ plan, databases }: Pick<DatabasesPreviewed, 'plan' | 'databases'>): string[] {
+  const isUnused = databases.every(({ visitors }) => visitors.length === 0);
+  return [
+    renderPreviewTitle(plan),
+    ...databases.flatMap(({ component, state, visitors, leftOut, bytes, doubts }) => [
+      `  ${component}: ${describeState(state)}`,
+      ...visitors.map((client) => `    in use by ${client}`),
+      ...(bytes === 0 ? [] : [`    needs up to ${formatBytes(bytes)} of the server's disk`]),
+      ...renderWithSql('could fail', doubts),
+      ...(leftOut === null ? ['    with --identity this also shows what would be left out'] : renderLeftOut(leftOut)),
+    ]),
+    isUnused ? 'The databases have no connections.' : 'Stop these connections before you apply the plan.',
+  ];
+}
+
+function describeState(state: TargetState): string {
+  switch (state.next) {
+    case 'restore':
+      return state.beside === 'free' ? 'will be restored' : 'will be restored again, in place of an unfinished restore';
+    case 'switch':
+      return 'restored and checked; only the names will be changed';
+    case 'nothing':
+      return 'in place already; to restore it again, make a new plan';
+    case 'stop':
+      return `cannot continue: there is a database ${state.taken}, and ${state.why}`;
+  }
+}
+
+interface RestoredView {
+  readonly status: ApplyResult['status'];
+  readonly plan: RestorePlan;
+  readonly databases: readonly RestoredDatabase[];
+  /** Absent if the plan also restored snapshots, or only volumes. */
+  readonly undoCommand?: string;
+  readonly removeCommand?: string | undefined;
+}
+
+export function renderRestoredDatabases({
+  status,
+  plan,
+  databases,
+  undoCommand,
+  removeCommand,
+}: RestoredView): string[] {
+  const { node, set, deployment, after, partOf } = plan;
+  const isIncomplete = status === 'incomplete';
+  const [since = ''] = databases.map(({ inPlaceSince }) => inPlaceSince ?? '').toSorted();
+  const alreadyRestored = [
+    `${node} was already restored from ${set}, at ${since}. Nothing was changed now.`,
+    'To restore it again, make a new plan: `ledgerhold restore plan`.',
+  ];
+  return [
+    ...(since === ''
+      ? [`${node} is restored from ${set}${isIncomplete ? ', but not complete' : ''}.`]
+      : alreadyRestored),
+    ...(isIncomplete ? ['Before you start it, run the SQL below as a superuser, in the database above it.'] : []),
+    ...databases.flatMap(({ component, database, keptAs, lost, leftOut }) => [
+      keptAs === null ? `  ${component}: ${database}` : `  ${component}: ${database}; the old one is ${keptAs}`,
+      ...lost
+        .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
+        .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
+      ...renderLeftOut(leftOut),
+    ]),
+    ...(partOf === undefined
+      ? [
+          ...formatCommands(isIncomplete ? 'When that is done, start it:' : 'Now start it:', deployment.start),
+          ...formatList('And afterwards:', after),
+          ...formatCommands(
+            'If it does not run well, stop it again. Then:',
+            toCommands(undoCommand, 'go back to the old databases'),
+          ),
+        ]
+      : [
+          '',
+          `Do not start it yet. First run every restore of ${partOf}, and then its \`restore check\`.`,
+          ...formatCommands(
+            'To go back, stop all nodes, and undo every restore of that plan:',
+            toCommands(undoCommand, 'undo this one'),
+          ),
+        ]),
+    ...formatCommands(
+      'When it runs well:',
+      toCommands(removeCommand, 'remove the old databases; after that you cannot go back'),
+    ),
+  ];
+}
+
+/** Longer SQL statements are cut off. `--json` has them in full. */
+const MAX_SQL_LINES = 8;
+
+/** What differs from the captured database, with the SQL that corrects it. */
+const renderLeftOut = (leftOut: readonly LeftOut[]): string[] => renderWithSql('left out', leftOut);
+
+const renderWithSql = (title: string, all: readonly LeftOut[]): string[] =>
+  all.flatMap(({ what, why, make }) => {
+    const lines = make.split('\n');
+    const more =
+      lines.length > MAX_SQL_LINES
+        ? [`… and ${formatCount(lines.length - MAX_SQL_LINES, 'more line')}, with --json`]
+        : [];
+    return [
+      `    ${title}: ${what}: ${why}`,
+      ...[...lines.slice(0, MAX_SQL_LINES), ...more].map((line) => `      ${line}`),
+    ];
+  });
+
+const toCommands = (run: string | undefined, why: string): Command[] => (run === undefined ? [] : [{ run, why }]);
+
+const OUTCOMES = {
+  back: 'the old database is back',
+  'set-aside': 'not in place any more; there was no old database',
+  dropped: 'the restored database is removed',
+  untouched: 'not changed: this plan has put nothing in place, or the old database was removed since',
+};
+
+/** `forks`: the conflicts with other nodes that the undo has caused. */
+export function renderUndoneDatabases(
+  { set, partOf }: RestorePlan,
+  undone: readonly UndoneDatabase[],
+  forks: readonly string[],
+): string[] {
+  const others = partOf === undefined ? 'the later restores of other nodes' : `every other restore of ${partOf}`;
+  return [
+    undone.every(({ outcome }) => outcome === 'untouched')
+      ? `There is nothing to undo of the restore from ${set}.`
+      : `The restore from ${set} is undone.`,
+    ...undone.map(({ component, outcome, keptAs }) => {
+      const kept = keptAs === null ? '' : `; the restored one is kept as ${keptAs}`;
+      return `  ${component}: ${OUTCOMES[outcome]}${kept}`;
+    }),
+    ...formatList(`Do not start it yet: the network would fork. First undo ${others} too.`, forks),
+  ];
+}

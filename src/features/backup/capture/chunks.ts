@@ -1,0 +1,133 @@
+import { toCanonicalBytes } from '../../../core/canonical.ts';
+import type { Sha256 } from '../../../core/names.ts';
+import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/sets/chunks.ts';
+import type { Artifact } from '../../../core/sets/receipts.ts';
+import { KeyTaken, type Vault } from '../../../core/vault.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { withoutNewSpaceGrowth } from '../../../io/new-space.ts';
+import type { ArtifactChunk } from '../../../protocols/fetched.ts';
+import { storeArtifact } from '../../../vault/artifact.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { parseDocument } from '../../../vault/documents.ts';
+import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
+import { readTombstone } from '../../../vault/manifests.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
+
+type StoredChunk = ChunkList['pieces'][number];
+
+/** Chunks of the node's newest set that can be reused, keyed by the `same` value that identifies their input. */
+export type ReusableChunks = ReadonlyMap<string, StoredChunk>;
+
+/**
+ * Reads the chunks that a new set can reuse. They must be encrypted to the same `recipients`, and still be in the
+ * vault.
+ */
+export async function readReusableChunks(
+  vault: Vault,
+  { node, component }: Pick<StorageOrder, 'node' | 'component'>,
+  recipients: Sha256,
+): Promise<ReusableChunks> {
+  const list = await readNewestChunkList(vault, node, component);
+  if (list?.recipients !== recipients) return new Map();
+  const sizes = new Map<string, number>();
+  for await (const { key, size } of vault.list(getChunksPrefix(node))) sizes.set(key, size);
+  const isStored = ({ key, size }: StoredChunk) => sizes.get(key) === size;
+  return new Map(
+    list.pieces.flatMap((chunk) => (chunk.same !== undefined && isStored(chunk) ? [[chunk.same, chunk]] : [])),
+  );
+}
+
+/** Reads the chunk list of the newest set with this component. Undefined if that set has expired or has no chunks. */
+async function readNewestChunkList(vault: Vault, node: string, component: string): Promise<ChunkList | undefined> {
+  for await (const { value } of readManifestsNewestFirst(vault, node)) {
+    const [artifact] = value.components.find((each) => each.component === component)?.artifacts ?? [];
+    if (artifact === undefined) continue;
+    // Retention keeps the newest sets, so one that has expired is too old.
+    if (!artifact.key.endsWith(CHUNK_LIST_SUFFIX) || (await readTombstone(vault, node, value.seq)) !== undefined)
+      return undefined;
+    return readOrAddFinding([], artifact.key, async () => {
+      const bytes = await vault.get(artifact.key, artifact.size);
+      return bytes === undefined ? undefined : parseDocument(artifact.key, bytes, ChunkList);
+    });
+  }
+  return undefined;
+}
+
+interface ChunkOptions extends ArtifactFormat {
+  readonly earlier: ReusableChunks;
+  readonly recipients: Sha256;
+  /** Called with the number of bytes so far, including those of reused chunks. */
+  readonly onBytes?: (bytes: number) => void;
+  /** Called when all chunks are stored. */
+  readonly onStored?: (size: ChunkSizes) => void;
+}
+
+/** One chunk is read while the disk still writes the previous one. More would use memory without saving time. */
+const CHUNK_CONCURRENCY = 2;
+
+/** Stores an artifact in chunks, and reuses those of an earlier set. See `src/core/sets/chunks.ts`. */
+export async function storeChunks(
+  ports: CapturePorts,
+  order: StorageOrder,
+  chunks: Iterable<ArtifactChunk>,
+  { earlier, recipients, onBytes, onStored, ...form }: ChunkOptions,
+): Promise<Artifact> {
+  let read = 0;
+  let bytesAdded = 0;
+  const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredChunk> => {
+    const known = same === undefined ? undefined : earlier.get(same);
+    if (known !== undefined) {
+      read += known.plain.size;
+      return known;
+    }
+    const { name, options } = getStoreOptions(ports, order, { ...form, signal });
+    const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
+    let before = 0;
+    const count = (now: number) => {
+      read += now - before;
+      before = now;
+      onBytes?.(read);
+    };
+    const chunk = await storeArtifact(ports.vault, key, bytes(), { ...options, onBytes: count });
+    bytesAdded += chunk.size;
+    return { ...chunk, ...(same !== undefined && { same }) };
+  };
+  const stored = await withoutNewSpaceGrowth(() => mapOrAbortAll([...chunks], store, form.signal));
+  onStored?.({ bytesStored: stored.reduce((sum, chunk) => sum + chunk.size, 0), bytesAdded });
+  const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
+  const key = `${order.prefix}${order.component}${form.name}${CHUNK_LIST_SUFFIX}`;
+  if (!(await ports.vault.putOnce(key, list))) throw new KeyTaken(key);
+  const written = { key, size: list.length, sha256: sha256(list) };
+  return { ...written, content: form.content, encodings: [], plain: { size: read } };
+}
+
+/**
+ * Maps items concurrently. After a failure, aborts and awaits the other jobs before it rejects, because the caller then
+ * restarts a service that writes to the files being read.
+ */
+async function mapOrAbortAll<T, R>(
+  items: readonly T[],
+  work: (item: T, index: number, signal: AbortSignal) => Promise<R>,
+  signal: AbortSignal = AbortSignal.any([]),
+): Promise<R[]> {
+  const failed = new AbortController();
+  const either = AbortSignal.any([signal, failed.signal]);
+  const running = new Set<Promise<R>>();
+  try {
+    return await mapConcurrent(
+      items.entries(),
+      ([index, item]) => {
+        const job = work(item, index, either);
+        running.add(job);
+        return job.finally(() => running.delete(job));
+      },
+      CHUNK_CONCURRENCY,
+    );
+  } catch (error) {
+    failed.abort(error);
+    await Promise.allSettled(running);
+    throw error;
+  }
+}

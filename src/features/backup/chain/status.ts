@@ -1,0 +1,76 @@
+import type { ChainManifest } from '../../../core/chain/chain.ts';
+import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { type Backlog, getRecoveryPoint, type Replacement } from '../../../core/chain/observations.ts';
+import { createViolation, type Finding } from '../../../core/proof.ts';
+import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import { readObservations, readReplacement } from '../../../vault/chain/observations.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import type { Document } from '../../../vault/documents.ts';
+import { getChainPrefix } from '../../../vault/layout.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { type NodeBackupStatus, readDrills, readNewestLeases } from '../node-status.ts';
+
+/** The state of a chain's backup, read from the vault. */
+export interface ChainBackupStatus extends Pick<NodeBackupStatus, 'drill' | 'laterDrill'> {
+  readonly node: string;
+  /** The newest manifest of the chain's history. */
+  readonly last: Document<ChainManifest> | undefined;
+  readonly files: number;
+  /** The stored size of the canonical files. */
+  readonly bytes: number;
+  readonly orphaned: number;
+  /** Blocks that existed during the newest run, but that it did not export. */
+  readonly backlog: Backlog | undefined;
+  /** The time up to which the history has every block. */
+  readonly recoveryPoint: string | undefined;
+  /** Backed-up final blocks that the chain later replaced, oldest first. */
+  readonly replaced: readonly Replacement[];
+  readonly running: readonly Lease[];
+  /** The newest attempt, if it failed after the newest manifest. */
+  readonly failed: Lease | undefined;
+  /** The newest attempt that failed after the newest manifest, even if a later attempt is running. */
+  readonly lastFailure: Lease | undefined;
+  /** Documents that could not be read. */
+  readonly damaged: readonly Finding[];
+}
+
+export async function readChainBackupStatus(vault: Vault, node: string, now: Date): Promise<ChainBackupStatus> {
+  const damaged: Finding[] = [];
+  const { entries, head, reorganisations } = await readHistoryOrAddFinding(vault, node, damaged);
+  const readOrRecordDamage = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
+  const backlog = head && (await readOrRecordDamage(() => readObservations(vault, head.value)))?.backlog;
+  const replaced = await mapConcurrent(reorganisations, (each) =>
+    readOrRecordDamage(() => readReplacement(vault, each)),
+  );
+  const files = getCanonicalRecords({ entries });
+  const leases = await readNewestLeases(vault, node, damaged);
+  const [newest] = leases;
+  const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
+  return {
+    node,
+    last: head,
+    files: files.length,
+    orphaned: entries.length - files.length,
+    damaged,
+    ...(await readDrills(vault, node, damaged)),
+    backlog,
+    recoveryPoint: head && getRecoveryPoint(head.value.sealedAt, backlog),
+    replaced: replaced.filter((each) => each !== undefined),
+    bytes: files.reduce((sum, { file }) => sum + file.size, 0),
+    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
+    failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
+    lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
+  };
+}
+
+async function readHistoryOrAddFinding(vault: Vault, node: string, damaged: Finding[]): Promise<History> {
+  try {
+    return await readHistory(vault, node);
+  } catch (error) {
+    if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
+    damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
+    return { entries: [], head: undefined, reorganisations: [] };
+  }
+}

@@ -1,0 +1,42 @@
+import { hostname } from 'node:os';
+import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { holdSet } from '../../vault/sets/holds.ts';
+import type { BaseContext } from '../shared/context.ts';
+
+/** Longer than any restore. If the process is killed, the hold expires after this time. */
+const HOLD_HOURS = 24;
+
+export interface UsedSet {
+  readonly node: string;
+  readonly seq: number;
+}
+
+/**
+ * Protects a set from retention during `work`. Only warns if the vault is not writable, because that must not fail a
+ * restore.
+ */
+export async function withSetHold<T>(
+  { actor, clock, report }: BaseContext,
+  vault: Vault,
+  { node, seq }: UsedSet,
+  purpose: 'restore' | 'drill',
+  work: () => Promise<T>,
+): Promise<T> {
+  const by = `${purpose} by ${actor} on ${hostname()}, process ${process.pid}`;
+  const hold = async (hours: number): Promise<boolean> => {
+    try {
+      await holdSet({ node, seq, by, until: new Date(clock.now().getTime() + hours * 3_600_000) }, { vault, clock });
+      return true;
+    } catch (error) {
+      if (!(error instanceof VaultUnavailable)) throw error;
+      report({ type: 'warning', message: `${node}/${seq} is not protected from retention: ${error.message}` });
+      return false;
+    }
+  };
+  const held = await hold(HOLD_HOURS);
+  try {
+    return await work();
+  } finally {
+    if (held) await hold(0);
+  }
+}

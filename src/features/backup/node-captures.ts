@@ -1,0 +1,161 @@
+import { omitSecretVariables } from '../../config/secrets.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
+import type { ChunkSizes } from '../../core/sets/chunks.ts';
+import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
+import { sha256 } from '../../io/digest.ts';
+import { describeSource, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
+import { checkDumpTool } from '../../io/postgres/dumps/tool.ts';
+import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
+import type { Fetched } from '../../protocols/fetched.ts';
+import { getSetLedger, listFetchedComponents } from '../../protocols/registry.ts';
+import { captureAbsence } from '../../vault/sets/absent-identities.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
+import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+import { withChainHeadNote } from './capture/after-chain.ts';
+import type { LocalCapture } from './capture/captures.ts';
+import { readReusableChunks, storeChunks } from './capture/chunks.ts';
+import { type CapturePorts, captureDatabase, storeCapture } from './capture/database-capture.ts';
+import { withServiceStopped } from './capture/halts.ts';
+import { createPositionReader } from './capture/positions.ts';
+import { storeVolume } from './capture/volumes.ts';
+import { createHaltPorts, findHaltError } from './halted-nodes.ts';
+import { createQuiesce, createServerCapture, type Quiesce } from './quiesce.ts';
+import { listRdsSources } from './snapshot-sources.ts';
+import { checkVolume, inspectVolume, snapshotVolume } from './volumes/snapshots.ts';
+
+/**
+ * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
+ * snapshot that these captures start.
+ */
+export function createNodeCaptures(
+  loaded: LoadedConfig,
+  prepared: PreparedNode,
+  ports: CapturePorts,
+  onBegun: (snapshot: PendingSnapshot) => void = () => {},
+): (component: string) => LocalCapture {
+  const { node, databases } = prepared;
+  const env = omitSecretVariables(ports.env, loaded.config);
+  const quiesce = ports.dumper === undefined ? createQuiesce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
+  return (component) => {
+    const database = databases.get(component);
+    if (database !== undefined) {
+      const capture = createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce);
+      return node.chain === undefined ? capture : withChainHeadNote(node.chain.name, ports.vault, capture);
+    }
+    const inRds = listRdsSources(node).find((each) => each.component === component);
+    if (inRds !== undefined && quiesce !== undefined)
+      return createServerCapture(inRds, quiesce, loaded, prepared, { ...ports, env });
+    const fetched = listFetchedComponents(node).find((each) => each.component === component);
+    if (fetched !== undefined) return createFetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
+    throw new Error(`no capture for ${component}: the config was not prepared with it`);
+  };
+}
+
+function createDatabaseCapture(
+  component: string,
+  source: PostgresSource,
+  { node, protocol }: PreparedNode,
+  ports: CapturePorts,
+  quiesce: Quiesce | undefined,
+): LocalCapture {
+  const registered = getSetLedger(node.protocol).getIdentity?.(node);
+  const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
+  const options = { environment: ports.env };
+  const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
+  const check = (signal: AbortSignal) =>
+    volume === undefined
+      ? checkDumpTool(source, options)
+      : checkVolume(component, source, volume, { environment: ports.env, signal });
+  return {
+    source: ports.dumper?.getSource?.(component) ?? {
+      kind: volume === undefined ? 'postgres' : 'volume',
+      at: describeSource(source),
+    },
+    ...(ports.dumper === undefined && { check }),
+    take: async (order, control) => {
+      const quiet = await quiesce?.(order, control);
+      const begun = quiet?.servers.volumes.get(component);
+      const read = quiet?.read.get(component);
+      if (begun !== undefined && read !== undefined) return storeVolume(begun, read, order, ports, control);
+      const opened = quiet?.opened.get(component);
+      return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, control);
+    },
+  };
+}
+
+/** Creates the capture of a component that the ledger's own code fetches, such as identities or a state folder. */
+function createFetchedCapture(
+  loaded: LoadedConfig,
+  prepared: PreparedNode,
+  fetched: Fetched,
+  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
+): LocalCapture {
+  const recipients = sha256(toCanonicalBytes(loaded.config.encryption));
+  const environment = omitSecretVariables(ports.env, loaded.config);
+  const { volume } = fetched;
+  return {
+    source: fetched.source,
+    ...(volume && { check: async (signal) => void (await inspectVolume(volume, { environment, signal })) }),
+    take: async (order, { signal, progress }) => {
+      const halt = await findHaltError(loaded, order.node);
+      if (halt !== undefined) throw halt;
+      const onBytes = (bytes: number) => progress({ bytes });
+      // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
+      const earlier = fetched.halts && (await readReusableChunks(ports.vault, order, recipients));
+      const notes: Record<string, string> = {};
+      const onStored = (size: ChunkSizes) => {
+        for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);
+      };
+      const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
+      const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
+      const captured = await fetched.capture({
+        ...createNodePorts(loaded, () => ports.clock.now(), signal),
+        environment,
+        snapshot: (volume) => snapshotVolume(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
+        store: (bytes, form) => storeCapture(ports, order, toByteStream(bytes), { ...form, signal }),
+        storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),
+        withServiceStopped: (work) => {
+          if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
+          return withServiceStopped(order, fetched.halts, createHaltPorts(loaded, ports.clock), signal, work);
+        },
+        readIdentity: (role) => readDatabaseIdentity(role, prepared, ports.env),
+        recordAbsence: (why, identity) => captureAbsence(order, why, identity, ports),
+      });
+      return { ...captured, notes: { ...captured.notes, ...notes, ...buildEncryptionNote(ports.encryption) } };
+    },
+  };
+}
+
+/**
+ * Reads the node's identity from its database with the given role. Undefined if that fails, because the capture of that
+ * database reports the failure.
+ */
+async function readDatabaseIdentity(
+  wanted: string,
+  { components, databases, protocol }: PreparedNode,
+  env: CapturePorts['env'],
+): Promise<string | undefined> {
+  const part = components.find(({ role }) => role === wanted);
+  const source = part && databases.get(part.component);
+  if (part === undefined || source === undefined) return undefined;
+  try {
+    const snapshot = await openSnapshot(parseConnection(source), { environment: env });
+    try {
+      const reading = await createPositionReader(protocol, part, undefined)(snapshot.queryFacts);
+      return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
+    } finally {
+      await snapshot.close();
+    }
+  } catch (error) {
+    if (error instanceof LedgerholdError) return undefined;
+    throw error;
+  }
+}
+
+async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}

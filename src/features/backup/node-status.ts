@@ -1,0 +1,165 @@
+import type { Finding } from '../../core/proof.ts';
+import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import type { Takeover } from '../../core/restore/takeover.ts';
+import { isAbsence } from '../../core/sets/absent-identities.ts';
+import { DrillRecord } from '../../core/sets/drill.ts';
+import type { Lease } from '../../core/sets/manifest.ts';
+import { EndReceipt } from '../../core/sets/receipts.ts';
+import type { Vault } from '../../core/vault.ts';
+import { isHolderDead } from '../../local/holder.ts';
+import { HISTORY } from '../../vault/chain/history.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { readDocument } from '../../vault/documents.ts';
+import {
+  getDrillsPrefix,
+  getLeasesPrefix,
+  getManifestKey,
+  getTakeoversPrefix,
+  getTombstoneKey,
+  parseKeyNumber,
+} from '../../vault/layout.ts';
+import { readLease } from '../../vault/leases.ts';
+import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
+import { listManifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
+import { findNewestRestore } from '../../vault/restores.ts';
+import { readNewestTakeover } from '../../vault/takeovers.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
+
+/** The state of a node's backup, read from the vault. */
+export interface NodeBackupStatus {
+  readonly node: string;
+  /** The newest set that can be read. */
+  readonly last: StoredManifest | undefined;
+  /** When the newest capture of each component started. Later changes are in no set. */
+  readonly capturedAt: Readonly<Record<string, string>>;
+  readonly kept: number;
+  readonly running: readonly Lease[];
+  /** The newest attempt, if it failed after the newest set. */
+  readonly failed: Lease | undefined;
+  /** The newest attempt that failed after the newest set, even if a later attempt is running. */
+  readonly lastFailure: Lease | undefined;
+  /** The newest drill that passed or failed. If there is none, the newest inconclusive one. */
+  readonly drill: DrillRecord | undefined;
+  /** The newest inconclusive drill after `drill`. */
+  readonly laterDrill: DrillRecord | undefined;
+  /** The last transfer of the node's keys to another running node; undefined if there was none. */
+  readonly takeover: Takeover | undefined;
+  /** The newest restore or undo of the node's databases; undefined if there was none. */
+  readonly restored: RestoreEntry | undefined;
+  /** Documents that could not be read. */
+  readonly damaged: readonly Finding[];
+}
+
+/** The number of slots whose leases are read: `status` needs only the newest attempts. */
+const NEWEST_SLOTS = 8;
+
+export async function readNodeBackupStatus(vault: Vault, node: string, now: Date): Promise<NodeBackupStatus> {
+  const damaged: Finding[] = [];
+  const seqs = await listManifestSeqs(vault, node);
+  const last = await findNewestReadableManifest(vault, node, seqs, damaged);
+  const leases = await readNewestLeases(vault, node, damaged);
+  const [newest] = leases;
+  const sealedAt = last === undefined ? Number.NEGATIVE_INFINITY : Date.parse(last.value.sealedAt);
+  return {
+    node,
+    last,
+    capturedAt: last === undefined ? {} : await readCaptureTimes(vault, last, damaged),
+    kept: await countRetainedSets(vault, node, seqs, damaged),
+    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
+    failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
+    lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
+    ...(await readDrills(vault, node, damaged)),
+    takeover: await readOrAddFinding(damaged, getTakeoversPrefix(node), () => readNewestTakeover(vault, node)),
+    restored: await findNewestRestore(vault, node),
+    damaged,
+  };
+}
+
+async function findNewestReadableManifest(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]) {
+  for (const seq of seqs.toReversed()) {
+    const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
+    if (manifest !== undefined) return manifest;
+  }
+  return undefined;
+}
+
+/** Reads when the capture of each component of a set started. */
+async function readCaptureTimes(
+  vault: Vault,
+  { value }: StoredManifest,
+  damaged: Finding[],
+): Promise<Record<string, string>> {
+  const times: Record<string, string> = {};
+  for (const { component, end } of value.components) {
+    const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
+    // Missing identities have no capture time.
+    if (receipt === undefined || receipt.value.artifacts.some(isAbsence)) continue;
+    times[component] = receipt.value.startedAt;
+  }
+  return times;
+}
+
+async function countRetainedSets(
+  vault: Vault,
+  node: string,
+  seqs: readonly number[],
+  damaged: Finding[],
+): Promise<number> {
+  const tombstones = await mapConcurrent(seqs, (seq) =>
+    readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq)),
+  );
+  return tombstones.filter((tombstone) => tombstone === undefined).length;
+}
+
+/**
+ * Reads the current lease of the newest slots, newest first. Slots are picked by the vault's modification times,
+ * because a slot may have any name.
+ */
+export async function readNewestLeases(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
+  const newest = new Map<string, { key: string; at: Date }>();
+  for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node))) {
+    const slot = key.slice(getLeasesPrefix(node).length).split('/')[0] ?? '';
+    if (parseKeyNumber(key) !== undefined) newest.set(slot, { key, at: modifiedAt });
+  }
+  const leases: Lease[] = [];
+  const ranked = [...newest.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, NEWEST_SLOTS);
+  await mapConcurrent(ranked, async ({ key }) => {
+    const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
+    if (lease !== undefined) leases.push(await resolveHeldLease(vault, node, lease.value, damaged));
+  });
+  return leases.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+/** The error name for a run whose process was killed. */
+export const PROCESS_GONE = 'ProcessGone';
+
+/** Corrects a lease that is still marked as held: its run may have sealed the slot already, or been killed. */
+async function resolveHeldLease(vault: Vault, node: string, lease: Lease, damaged: Finding[]): Promise<Lease> {
+  const { state, slot, head, holder } = lease;
+  if (state !== 'held') return lease;
+  const findSealedManifest = async () =>
+    (await findSlotManifest(vault, SETS, { node, slot }, head)) ??
+    (await findSlotManifest(vault, HISTORY, { node, slot }, head));
+  const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), findSealedManifest);
+  if (manifest !== undefined) return { ...lease, state: 'sealed' };
+  if (!isHolderDead(holder)) return lease;
+  const message = 'its process was killed; the next run takes the slot over';
+  return { ...lease, state: 'failed', error: { name: PROCESS_GONE, message } };
+}
+
+export async function readDrills(
+  vault: Vault,
+  node: string,
+  damaged: Finding[],
+): Promise<Pick<NodeBackupStatus, 'drill' | 'laterDrill'>> {
+  const keys = (await Array.fromAsync(vault.list(getDrillsPrefix(node)), ({ key }) => key)).filter(
+    (key) => parseKeyNumber(key) !== undefined,
+  );
+  let laterDrill: DrillRecord | undefined;
+  for (const key of keys.toReversed()) {
+    const drill = (await readOrAddFinding(damaged, key, () => readDocument(vault, key, DrillRecord)))?.value;
+    if (drill !== undefined && drill.outcome !== 'unknown') return { drill, laterDrill };
+    laterDrill ??= drill;
+  }
+  return { drill: laterDrill, laterDrill: undefined };
+}

@@ -1,0 +1,92 @@
+import { getErrorMessage } from '../../../core/errors.ts';
+import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { createKubectl } from '../../../io/volumes/kubectl.ts';
+import { fetchVolumeClaim } from '../../../io/volumes/snapshot.ts';
+import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { assertCrashSafe, snapshotClaims, startClaimSnapshot } from '../capture/volumes.ts';
+
+/** Opens the EBS client. The AWS SDK is loaded only when a config has an EBS volume. */
+export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).openEbs();
+
+/** Rejects if no snapshot of the volume can be taken. */
+export const inspectVolume = async (
+  volume: Volume,
+  { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
+): Promise<unknown> =>
+  'ebs' in volume
+    ? (await openEbs()).look(volume)
+    : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
+
+/** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
+export async function checkVolume(
+  component: string,
+  source: PostgresSource,
+  volume: Volume,
+  options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
+): Promise<void> {
+  await inspectVolume(volume, options);
+  await assertCrashSafe(component, source, options);
+}
+
+/** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */
+export async function snapshotVolumes(
+  volumes: ReadonlyMap<string, Volume>,
+  context: VolumeSnapshotContext,
+): Promise<ReadonlyMap<string, PendingSnapshot>> {
+  const claimed = new Map<string, ClaimedVolume>();
+  const onEc2 = new Map<string, ConfiguredEbs>();
+  for (const [component, volume] of volumes) {
+    if ('ebs' in volume) onEc2.set(component, volume);
+    else claimed.set(component, volume);
+  }
+  return new Map([
+    ...(onEc2.size === 0 ? [] : await (await openEbs()).cut(onEc2, context)),
+    ...(await snapshotClaims(claimed, context)),
+  ]);
+}
+
+/** Takes a snapshot of a volume, and waits until it is ready. */
+export async function snapshotVolume(
+  volume: Volume,
+  context: VolumeSnapshotContext,
+  onProgress: (line: string) => void,
+): Promise<VolumeFile & Pick<PendingSnapshot, 'content'>> {
+  const begun =
+    'ebs' in volume
+      ? (await snapshotVolumes(new Map([['', volume]]), context)).get('')
+      : await startClaimSnapshot(volume, context);
+  if (begun === undefined) throw new TypeError('one volume has one snapshot');
+  return { ...(await begun.waitUntilReady(undefined, onProgress)), content: begun.content };
+}
+
+/**
+ * Deletes the volume snapshots of a failed run, and resolves to a warning for each one that remains. Keeps all of them
+ * if the run sealed its set before it failed.
+ */
+export async function removeFailedRunSnapshots(
+  taken: readonly PendingSnapshot[],
+  { vault, node, since }: { readonly vault: Vault; readonly node: string; readonly since: Date },
+): Promise<string[]> {
+  if (taken.length === 0) return [];
+  const warnings: string[] = [];
+  const warnNotDeleted = (id: string, error: unknown) =>
+    warnings.push(
+      `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
+    );
+  try {
+    for await (const { value } of readManifestsNewestFirst(vault, node)) {
+      if (Date.parse(value.sealedAt) < since.getTime()) break;
+      if (taken.some(({ id }) => Object.values(value.facts).includes(id))) return [];
+    }
+  } catch (error) {
+    for (const { id } of taken) warnNotDeleted(id, error);
+    return warnings;
+  }
+  for (const snapshot of taken) {
+    await snapshot.remove().catch((error: unknown) => warnNotDeleted(snapshot.id, error));
+  }
+  return warnings;
+}

@@ -1,0 +1,94 @@
+import { LedgerholdError } from '../../../core/errors.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { connectReplica, type ReplicaOptions } from '../connect.ts';
+import { TargetAway } from '../errors.ts';
+import { isNodeRunning } from '../node-running.ts';
+import { findSettings } from '../plugin/settings.ts';
+import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
+import type { ReplicaStatus } from '../ports.ts';
+
+export interface ReplicaFault {
+  readonly code: string;
+  readonly what: string;
+  readonly remedy: string;
+}
+
+/** Finds a fault in a replica's status that an operator must fix. */
+export function findStatusFault({
+  node,
+  version,
+  newerVersion,
+  failure,
+  vault,
+}: ReplicaStatus): ReplicaFault | undefined {
+  if (failure !== undefined) {
+    return {
+      code: 'NOT_RESTORABLE',
+      what: `${node} could not be restored now: ${failure}`,
+      remedy:
+        newerVersion === undefined
+          ? 'Keep the node running: its own database is whole. Stop it, run `ledgerhold lightning snapshot`, and start it again.'
+          : 'Only the node’s own database is the newest. Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
+    };
+  }
+  const damage = version === undefined ? undefined : vault?.damage;
+  if (damage === undefined || damage.mendedAt !== undefined) return undefined;
+  return {
+    code: 'VAULT_DAMAGED',
+    what: `the vault cannot be used after the loss of both machines: ${damage.entries.join('; ')}`,
+    remedy: `On the replica’s machine, run \`ledgerhold lightning ship --node ${node}\` with this vault: it ships everything again.`,
+  };
+}
+
+/**
+ * Checks the replica of the node whose plugin settings are in this folder. Undefined if there is no fault, or the node
+ * has no replica.
+ */
+export async function findReplicaFault(folder: string): Promise<ReplicaFault | undefined> {
+  try {
+    const settings = await findSettings(folder);
+    if (settings?.replica === undefined) return undefined;
+    const { replica, node, key, spool } = settings;
+    const spoolFolder = getSpoolFolder(folder, node);
+    const size = readSpoolSize(spoolFolder);
+    if (size === 0) return await queryReplicaFault(folder, { ...replica, node, key }, spool?.afterSeconds);
+    const limit = spool === undefined ? '' : `, and waits at ${formatBytes(spool.megabytes * 1e6)}`;
+    const what = `only ${spoolFolder} has the newest changes of ${node} (${formatBytes(size)}): it goes on without its replica${limit}`;
+    return { code: UNREACHABLE_CODE, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { code: error.name, what: error.message, remedy: error.remedy };
+  }
+}
+
+const UNREACHABLE_CODE = 'TARGET_AWAY';
+
+const createDisconnectedFault = (node: string): ReplicaFault => ({
+  code: 'NODE_AWAY',
+  what: `lightningd runs, and ${node} is not connected to its replica: it may run without the plugin`,
+  remedy: 'Stop the node. Run `ledgerhold lightning check` with the arguments of lightningd, and do what it says.',
+});
+
+/** `spoolAfterSeconds`: when the node continues without the replica. Undefined: it waits indefinitely. */
+async function queryReplicaFault(
+  folder: string,
+  options: ReplicaOptions,
+  spoolAfterSeconds: number | undefined,
+): Promise<ReplicaFault | undefined> {
+  try {
+    const replica = await connectReplica(options);
+    try {
+      const status = await replica.status();
+      // A disconnected node is fine while it is stopped.
+      return !status.connected && (await isNodeRunning(folder))
+        ? createDisconnectedFault(status.node)
+        : findStatusFault(status);
+    } finally {
+      await replica.close();
+    }
+  } catch (error) {
+    if (!(error instanceof TargetAway)) throw error;
+    const then = spoolAfterSeconds === undefined ? 'waits for it' : `goes on alone after ${spoolAfterSeconds} s`;
+    return { code: UNREACHABLE_CODE, what: `${error.message}. ${options.node} ${then}`, remedy: error.remedy };
+  }
+}

@@ -1,0 +1,82 @@
+import type { LedgerholdError } from '../../core/errors.ts';
+import { formatCount } from '../../core/format-count.ts';
+import type { Deliverable } from '../../core/members/delivery.ts';
+import type { Member } from '../../core/members/members.ts';
+import { recheckMissingDisk } from '../../vault/members/check.ts';
+import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
+import { isDamage } from '../../vault/members/deliverables.ts';
+import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import type { BaseContext } from '../shared/context.ts';
+import { formatBytes } from '../shared/format.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
+import { openDeployedDelivery } from './deployed-delivery.ts';
+import type { OpenRegistry } from './registry.ts';
+
+export interface LocalDelivery {
+  readonly ends: readonly DeliveryEnd[];
+  readonly unreadable: readonly UnreadableMember[];
+  /** Damage to a chain or to receipts. Everything else was delivered. */
+  readonly damages: readonly LedgerholdError[];
+}
+
+export interface LocalDeliveryOptions extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverOptions, 'now'> {
+  /** Filters the members that this machine delivers to; called once for each. Default: all of them. */
+  readonly takes?: (member: Member) => boolean;
+}
+
+/** Delivers missing files from this machine. Damage is returned; any other error rejects once all deliveries end. */
+export async function deliverLocally(
+  { report, signal }: Pick<BaseContext, 'report' | 'signal'>,
+  registry: OpenRegistry,
+  { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
+): Promise<LocalDelivery> {
+  const signer = await openVaultSigner(registry.loaded, registry.vault);
+  const { members, unreadable } = await readMembers(registry.vault);
+  const selected = (await listLocalMembers(registry, members)).filter(takes);
+  const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
+  const { ends, failures } = await deliverAll(ports, selected, { now });
+  const others = failures.filter((error) => !isDamage(error));
+  if (others.length > 0) throw others[0];
+  return { ends, unreadable, damages: failures.filter(isDamage) };
+}
+
+/** Whether the config disables this member. A disabled member gets no deliveries, but may still leave. */
+export const isMemberDisabled = (
+  { loaded }: Pick<OpenRegistry, 'loaded'>,
+  { member }: Pick<Member, 'member'>,
+): boolean => loaded.config.members?.some(({ id, enabled }) => String(id) === member && !enabled) === true;
+
+/** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
+export async function recheckMissingDisks(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
+  const members = await listLocalMembers(registry, (await readMembers(registry.vault)).members);
+  await Promise.allSettled(members.filter(takes).map((member) => recheckMissingDisk(registry, member)));
+}
+
+/** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */
+export async function listLocalMembers(
+  registry: OpenRegistry,
+  members: readonly { readonly value: Member }[],
+): Promise<Member[]> {
+  const deployed = await openDeployedDelivery(registry);
+  return members
+    .map(({ value }) => value)
+    .filter((member) => deployed?.serves(member) !== true && !isMemberDisabled(registry, member));
+}
+
+const PROGRESS_INTERVAL_MS = 5_000;
+
+function createProgressReporter(report: BaseContext['report']): (member: string, item: Deliverable) => void {
+  const sums = new Map<string, { objects: number; bytes: number; reportedAt: number }>();
+  return (member, { size }) => {
+    const sum = sums.get(member) ?? { objects: 0, bytes: 0, reportedAt: performance.now() };
+    sums.set(member, sum);
+    sum.objects += 1;
+    sum.bytes += size;
+    if (performance.now() - sum.reportedAt < PROGRESS_INTERVAL_MS) return;
+    sum.reportedAt = performance.now();
+    report({
+      type: 'progress',
+      message: `${member}: ${formatCount(sum.objects, 'object')}, ${formatBytes(sum.bytes)} delivered so far`,
+    });
+  };
+}

@@ -1,0 +1,285 @@
+import { isDeepStrictEqual } from 'node:util';
+import { formatSetId } from '../../../core/names.ts';
+import type { ByteFilter, Clock } from '../../../core/ports.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
+import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
+import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { openArtifact } from '../../../vault/artifact.ts';
+import { NotADocument } from '../../../vault/documents.ts';
+import { listManifestSeqs, readManifest, toAttestedPosition } from '../../../vault/manifests.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
+import { assertNotTooOld } from './age.ts';
+import {
+  assertNoClients,
+  assertOwnership,
+  type Destination,
+  findLastMarkTime,
+  markChecked,
+  planSwitch,
+  readOmissions,
+  requireUsableState,
+  restoreStagingDatabase,
+  type StagingOptions,
+  type UsableState,
+} from './destination.ts';
+import { type Destinations, openDestinations } from './destinations.ts';
+import { FenceMissing, PlanOutdated } from './errors.ts';
+import { type WatchOptions, type WriterWatch, watchWriters } from './fence/watch.ts';
+import { assertSameNode } from './other-node.ts';
+import { checkReadiness, listPendingRestores } from './readiness.ts';
+import { checkReadings, type RestoredReading, type RestoreProtocol, requireReading } from './reading.ts';
+import { requireSetProtocol } from './valid-set.ts';
+
+export interface ApplyOptions extends VerifySetOptions, ToolOptions {
+  /** Absent if nothing is encrypted. */
+  readonly decrypt?: ByteFilter;
+  /** The config's database for a component, with its password. */
+  readonly source: (component: string) => PostgresSource;
+  /** Who confirmed that the node is stopped; absent if nobody did. */
+  readonly fencedBy?: string;
+  readonly clock: Clock;
+  readonly onStep?: (step: RestoreStep) => void;
+  /** Called before the first restore, with each reason why it could fail. */
+  readonly onWarning?: (component: string, warning: LeftOut) => void;
+  /** Called when a client that may write connects to a database that is being replaced. That blocks the switch. */
+  readonly onWriter?: WatchOptions['onWriter'];
+  /** Called before the first restore, unless all is in place. Rejects if the node would conflict with other nodes. */
+  readonly assertNoFork?: () => Promise<void>;
+  /** Called once all checks have passed, before anything is changed. Not called if all is in place. */
+  readonly onBegin?: () => Promise<void>;
+  /** Readings of components that were restored elsewhere, by name. */
+  readonly readings?: ReadonlyMap<string, Reading>;
+}
+
+/** The progress of a restore. `bytes` of the dump are done, `of` is its total size. */
+export type RestoreStep =
+  | { readonly kind: 'restoring'; readonly component: string; readonly bytes: number; readonly of: number }
+  | { readonly kind: 'checked' | 'found-checked' | 'found-in-place' | 'in-place'; readonly component: string };
+
+/** A restored database. */
+export interface RestoredDatabase {
+  readonly component: string;
+  readonly database: string;
+  /** The new name of the old database; null if there was none. */
+  readonly keptAs: string | null;
+  /** Settings of the old database that were not copied, because they need another user, such as a superuser. */
+  readonly lost: readonly string[];
+  /** What differs from the captured database, and the statement that corrects it. */
+  readonly leftOut: readonly LeftOut[];
+  /** Since when it has been in place, if an earlier call of `applyPlan` put it there. */
+  readonly inPlaceSince?: string;
+}
+
+/**
+ * Restores each database of the plan into a staging database, and checks that it matches the capture. Swaps the names
+ * only if all of them do. After an interruption, call it again: it continues from the databases' names and comments.
+ * Rejects with a class of `errors.ts`, `NoSafeSet`, `ArtifactDamaged`, `IdentityNeeded`, or an error of the databases.
+ */
+export async function applyPlan(plan: RestorePlan, options: ApplyOptions): Promise<RestoredDatabase[]> {
+  const set = await verifyPlannedSet(plan, options);
+  await assertNoNewerSet(plan, options);
+  const { fencedBy, ...rest } = options;
+  if (fencedBy === undefined) throw new FenceMissing(plan.node);
+  const destinations = await openDestinations(plan, options);
+  try {
+    await destinations.lock();
+    const open = await listUnfinishedTargets(destinations);
+    for (const [destination, { names }] of open) {
+      await assertOwnership(destination);
+      await assertSameNode(destination, set);
+      await assertNoClients(destination, names);
+    }
+    for (const [component, { doubts: warnings }] of await checkReadiness(listPendingRestores(open, set), options)) {
+      for (const warning of warnings) options.onWarning?.(component, warning);
+    }
+    // If everything is in place the node may run already, so its databases may have changed.
+    if (open.length === 0) return await switchDatabases(destinations, { ...rest, fencedBy });
+    assertNotTooOld(plan, set, options.clock.now());
+    await options.assertNoFork?.();
+    await options.onBegin?.();
+    const watch = await watchWriters(destinations.all, options);
+    try {
+      await restoreAndCheckDatabases(destinations, set, { ...rest, fencedBy });
+      const applied = await switchDatabases(destinations, { ...rest, fencedBy }, watch);
+      await watch.poll();
+      return applied;
+    } finally {
+      await watch.end();
+    }
+  } finally {
+    await destinations.close();
+  }
+}
+
+async function listUnfinishedTargets({ all }: Destinations): Promise<[Destination, UsableState][]> {
+  const states: [Destination, UsableState][] = [];
+  for (const destination of all) states.push([destination, await requireUsableState(destination)]);
+  return states.filter(([, { next }]) => next !== 'nothing');
+}
+
+type FencedOptions = ApplyOptions & { readonly fencedBy: string };
+
+/** Verifies the set again, and checks that it has the plan's artifacts. */
+export async function verifyPlannedSet(
+  plan: RestorePlan,
+  options: VerifySetOptions,
+): Promise<VerifiedSet & { meaning: RestoreProtocol }> {
+  const set = await verifySingleSet(plan.node, plan.seq, options);
+  if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
+  const meaning = requireSetProtocol(set, acceptsUnproven(plan));
+  for (const { component, artifact } of plan.components) {
+    const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
+    if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
+  }
+  return { ...set, meaning };
+}
+
+const acceptsUnproven = ({ accepted }: RestorePlan): boolean => accepted.some(({ hazard }) => hazard === 'unproven');
+
+/** Rejects if a set was sealed after the plan was made: then the node has continued to work. */
+export async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
+  const newer = (await listManifestSeqs(vault, plan.node)).filter((seq) => seq > plan.seq);
+  for (const seq of newer.toReversed()) {
+    const sealedAt = await readSealTime(vault, plan.node, seq);
+    if (sealedAt === undefined) continue;
+    if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
+    throw new PlanOutdated(
+      `set ${formatSetId(plan.node, seq)} was sealed after it, at ${sealedAt}: a newer state exists`,
+      'Stop `ledgerhold serve` and every other backup of this node. Then make a new plan with `ledgerhold restore plan`.',
+    );
+  }
+}
+
+/** Undefined for a damaged manifest: plans skip those. */
+async function readSealTime(vault: Vault, node: string, seq: number): Promise<string | undefined> {
+  try {
+    return (await readManifest(vault, node, seq))?.value.sealedAt;
+  } catch (error) {
+    if (error instanceof NotADocument) return undefined;
+    throw error;
+  }
+}
+
+/** Restores and checks the databases that are missing. Does not touch the databases in use. */
+async function restoreAndCheckDatabases(
+  destinations: Destinations,
+  set: VerifiedSet & { meaning: RestoreProtocol },
+  options: FencedOptions,
+): Promise<void> {
+  const restored: RestoredReading[] = [];
+  for (const { component, role, artifact, target } of destinations.plan.components) {
+    options.signal?.throwIfAborted();
+    const captured = set.proof.receipts.get(component)?.end?.value.reading;
+    const destination = destinations.find(component);
+    if (target.kind !== 'database' || destination === undefined) {
+      restored.push({
+        component,
+        role,
+        attested: captured,
+        reading: options.readings?.get(component) ?? captured,
+      });
+      continue;
+    }
+    const absent = listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes);
+    const dump = openArtifact(options.vault, artifact, options.decrypt);
+    const { next, names } = await restoreDatabase(destination, dump, { ...options, absent });
+    const where = next === 'nothing' ? names.database : names.beside;
+    const facts = await queryDatabaseFacts(destination.source, where, set.meaning.positions.queries, options);
+    const reading = requireReading(component, role, facts, set.meaning);
+    if (next === 'nothing' && !isDeepStrictEqual(reading, captured)) {
+      throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
+    }
+    restored.push({ component, role, attested: captured, reading });
+  }
+  checkReadings(
+    destinations.plan.set,
+    [...restored, ...listUnplannedReadings(destinations.plan, set)],
+    set.meaning,
+    acceptsUnproven(destinations.plan),
+  );
+  for (const destination of destinations.all) {
+    const { next, names } = await requireUsableState(destination);
+    // Only a database that this call has restored is still marked as unfinished.
+    if (next !== 'restore') continue;
+    await markChecked(destination, names, options);
+    options.onStep?.({ kind: 'checked', component: destination.component.component });
+  }
+}
+
+/** The set's components that the plan omits, with their captured readings: the invariants may need them. */
+const listUnplannedReadings = ({ components }: RestorePlan, { manifest, proof }: VerifiedSet): RestoredReading[] =>
+  manifest.value.components
+    .filter(({ component }) => !components.some((planned) => planned.component === component))
+    .map((part) => {
+      const found = toAttestedPosition(part, proof.receipts.get(part.component)?.end?.value);
+      return { ...found, attested: found.reading };
+    });
+
+type RestoreDatabaseOptions = FencedOptions & Pick<StagingOptions, 'absent'>;
+
+async function restoreDatabase(
+  destination: Destination,
+  dump: AsyncIterable<Uint8Array>,
+  options: RestoreDatabaseOptions,
+) {
+  const state = await requireUsableState(destination);
+  const { component } = destination.component;
+  if (state.next === 'restore')
+    await restoreStagingDatabase(destination, state, dump, createStagingOptions(destination, options));
+  else options.onStep?.({ kind: state.next === 'switch' ? 'found-checked' : 'found-in-place', component });
+  return state;
+}
+
+function createStagingOptions(
+  { component: { component, artifact } }: Destination,
+  options: RestoreDatabaseOptions,
+): StagingOptions {
+  const onBytes = (bytes: number) => options.onStep?.({ kind: 'restoring', component, bytes, of: artifact.plain.size });
+  return { ...options, onBytes };
+}
+
+/** Puts the restored databases in place, with one transaction for all renames on a server. */
+async function switchDatabases(
+  destinations: Destinations,
+  options: FencedOptions,
+  watch?: WriterWatch,
+): Promise<RestoredDatabase[]> {
+  const applied: RestoredDatabase[] = [];
+  for (const [server, onServer] of destinations.groupByServer()) {
+    options.signal?.throwIfAborted();
+    await watch?.assertNoWriters(onServer);
+    const renamings: Renaming[] = [];
+    const earlier: Destination[] = [];
+    for (const destination of onServer) {
+      const state = await requireUsableState(destination);
+      const { component } = destination.component;
+      if (state.next === 'restore') throw new TypeError(`${component} was not checked before it is put in place`);
+      if (state.next === 'switch') renamings.push(...(await planSwitch(destination, state, options)));
+      else earlier.push(destination);
+    }
+    if (renamings.length > 0) await server.rename(renamings);
+    for (const destination of onServer) {
+      options.onStep?.({ kind: 'in-place', component: destination.component.component });
+      applied.push(await readRestoredDatabase(destination, earlier.includes(destination)));
+    }
+  }
+  return applied;
+}
+
+/** Reads the result from the server, so that a second run reports the same. `earlier`: an earlier run put it in place. */
+async function readRestoredDatabase(destination: Destination, earlier: boolean): Promise<RestoredDatabase> {
+  const { component, target, server } = destination;
+  const state = await requireUsableState(destination);
+  const keptAs = state.next === 'nothing' && state.old ? state.names.keptAs : null;
+  const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
+  const leftOut = await readOmissions(destination, keptAs ?? target.database);
+  const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
+  const since = earlier ? await findLastMarkTime(destination, ['replaced', 'in-place']) : undefined;
+  return since === undefined ? applied : { ...applied, inPlaceSince: since };
+}

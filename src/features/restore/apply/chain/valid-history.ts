@@ -1,0 +1,68 @@
+import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
+import { formatSetId } from '../../../../core/names.ts';
+import type { Finding } from '../../../../core/proof.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { toPayloadNodeName } from '../../../../protocols/ethereum/payloads.ts';
+import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
+import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
+import type { Document } from '../../../../vault/documents.ts';
+import { readVaultFormat } from '../../../../vault/format.ts';
+import { listVaultNodes, NoSuchSet } from '../../../../vault/manifests.ts';
+import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import { assertKnownSigner, SetNotProven } from '../errors.ts';
+
+/** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */
+export interface ValidHistory {
+  readonly head: Document<ChainManifest>;
+  /** Without orphaned files, in order, from genesis on; at least one. */
+  readonly records: readonly ChainRecord[];
+  /** Why the history could not be verified; empty if it was. */
+  readonly doubts: readonly string[];
+}
+
+export interface HistoryOptions {
+  readonly vault: Vault;
+  /** PEM, from outside the vault. */
+  readonly publicKeys: readonly string[];
+  readonly signal?: AbortSignal;
+}
+
+/** Rejects with `HistoryDamaged` if there is a violation, and with `NoSuchSet` if there is no history. */
+export async function readValidHistory(
+  node: string,
+  { vault, publicKeys, signal }: HistoryOptions,
+  lastSeq?: number,
+): Promise<ValidHistory> {
+  const format = await readVaultFormat(vault);
+  const trust = await loadTrustedKeys(vault, publicKeys);
+  const { report } = await verifyHistory(node, {
+    vault,
+    network: format?.network,
+    trust,
+    depth: 'structure',
+    ...(signal && { signal }),
+  });
+  assertKnownSigner(`the history of ${node}`, report.findings);
+  const listTexts = (level: Finding['level']) =>
+    report.findings.filter((finding) => finding.level === level).map(({ text }) => text);
+  const violations = listTexts('violation');
+  const doubts = listTexts('unknown');
+  if (violations.length > 0) {
+    const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
+    throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
+  }
+  const history = await readHistory(vault, node, lastSeq);
+  const records = getCanonicalRecords(history);
+  if (history.head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
+  return { head: history.head, records, doubts };
+}
+
+/** Whether the vault has sets with the private payloads of a chain. */
+export async function hasPayloadSets(vault: Vault, node: string): Promise<boolean> {
+  return (await listVaultNodes(vault)).includes(toPayloadNodeName(node));
+}
+
+/** Throws `SetNotProven` if the history could not be verified. */
+export function assertHistoryVerified({ head, doubts }: ValidHistory): void {
+  if (doubts.length > 0) throw new SetNotProven(formatSetId(head.value.node, head.value.seq), doubts);
+}

@@ -1,0 +1,32 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { queryTargetState } from './destination.ts';
+import { type DestinationOptions, openDestinations } from './destinations.ts';
+import { assertSameNode } from './other-node.ts';
+
+/** The names that a restore would use now. `keptAs` is null if there is no old database. */
+export interface CurrentNames {
+  readonly beside: string;
+  readonly keptAs: string | null;
+}
+
+/** The names for each component. Rejects like `openDestinations`, and with `ForeignDatabase`. */
+export async function queryCurrentNames(
+  plan: RestorePlan,
+  set: VerifiedSet,
+  options: DestinationOptions,
+): Promise<ReadonlyMap<string, CurrentNames>> {
+  const destinations = await openDestinations(plan, options);
+  try {
+    const all = new Map<string, CurrentNames>();
+    for (const destination of destinations.all) {
+      await assertSameNode(destination, set);
+      const { beside, keptAs, database } = (await queryTargetState(destination)).names;
+      const isOld = (await destination.server.queryOwnership(database)) !== undefined;
+      all.set(destination.component.component, { beside, keptAs: isOld ? keptAs : null });
+    }
+    return all;
+  } finally {
+    await destinations.close();
+  }
+}

@@ -1,0 +1,220 @@
+import { Instant } from '../../../core/names.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { type RestorePlan, type Target, toPlannedRestore } from '../../../core/restore/plan.ts';
+import {
+  getTargetState,
+  isMarkFromPlan,
+  MARK_FORMAT,
+  parseRestoreMark,
+  type RestoreMark,
+  type TargetNames,
+  type TargetState,
+} from '../../../core/restore/state.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { isDatabaseEmpty, type OpenedDump, openDump, restoreOpenedDump } from '../../../io/postgres/restore.ts';
+import { replaceDatabaseName } from '../../../io/postgres/servers/database-options.ts';
+import {
+  createTargetInUseError,
+  type DatabaseServer,
+  type Renaming,
+} from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { DatabaseNameTaken, NotTheOwner } from './errors.ts';
+
+export type DatabaseTarget = Extract<Target, { kind: 'database' }>;
+type Component = RestorePlan['components'][number];
+
+/** A database that a plan restores, and its server. */
+export interface Destination {
+  readonly plan: RestorePlan;
+  readonly component: Component;
+  readonly target: DatabaseTarget;
+  readonly source: PostgresSource;
+  readonly server: DatabaseServer;
+  readonly tools: ToolOptions;
+}
+
+/** What is left to do for a database. */
+export async function queryTargetState({
+  plan,
+  component,
+  target,
+  server,
+  source,
+  tools,
+}: Destination): Promise<TargetState> {
+  const databases = await server.listDatabases();
+  const used = new Set<string>();
+  for (;;) {
+    const state = getTargetState(target, toPlannedRestore(plan, component), databases, used);
+    if (state.next !== 'restore' || state.beside !== 'unmarked') return state;
+    // After an interruption there may be an empty database without a mark.
+    if (await isDatabaseEmpty(source, state.names.beside, tools)) return state;
+    used.add(state.names.beside);
+  }
+}
+
+export type UsableState = Exclude<TargetState, { next: 'stop' }>;
+
+/** Like `stateOf`, but rejects with `DatabaseNameTaken` if no name is free. */
+export async function requireUsableState(destination: Destination): Promise<UsableState> {
+  const state = await queryTargetState(destination);
+  if (state.next === 'stop') throw new DatabaseNameTaken(state.taken, state.why);
+  return state;
+}
+
+/**
+ * Rejects with `TargetInUse` if the database to replace or its staging database has clients. Ledgerhold's own
+ * connections can be ignored, because a rename waits until they have closed.
+ */
+export async function assertNoClients(
+  { server }: Destination,
+  { database, beside }: TargetNames,
+  ignoreOwn = false,
+): Promise<void> {
+  for (const name of [database, beside]) {
+    const clients = (await server.listClients(name)).filter(({ ours }) => !(ignoreOwn && ours));
+    if (clients.length > 0) throw createTargetInUseError(name, clients);
+  }
+}
+
+/** Rejects with `NotTheOwner` if this user may not rename the database to replace. */
+export async function assertOwnership({ target, server }: Destination): Promise<void> {
+  const ownership = await server.queryOwnership(target.database);
+  if (ownership === undefined || ownership.asOwner) return;
+  throw new NotTheOwner(target.database, ownership);
+}
+
+export interface MarkOptions {
+  readonly clock: Clock;
+  readonly fencedBy: string;
+}
+
+export interface StagingOptions extends ToolOptions, MarkOptions {
+  readonly signal?: AbortSignal;
+  readonly onBytes?: (bytes: number) => void;
+  /** Parts of the database that are not in the dump. */
+  readonly absent: readonly LeftOut[];
+}
+
+/** Restores into the staging database, with the old database's owner. Replaces the result of an interrupted attempt. */
+export async function restoreStagingDatabase(
+  destination: Destination,
+  { beside: found, names: { database, beside } }: Extract<TargetState, { next: 'restore' }>,
+  dump: AsyncIterable<Uint8Array>,
+  options: StagingOptions,
+): Promise<void> {
+  const { component, source, server } = destination;
+  if (found !== 'free') await server.drop(beside);
+  const opened = await openDump(component.artifact.content, dump, options);
+  try {
+    const changed = await server.create(beside, database, opened.database);
+    await server.comment(beside, formatMark(destination, 'restoring', options));
+    const leftOut = await restoreOpenedDump(source, beside, opened, { ...options, as: database });
+    const all = [...changed, ...leftOut, ...options.absent, ...(await listOmittedComment(destination, opened))];
+    await server.comment(beside, formatMark(destination, 'restoring', options, { leftOut: all }));
+  } finally {
+    await opened.close();
+  }
+}
+
+/** Without an old database, the mark of the restore replaces the comment of the restored one. */
+async function listOmittedComment({ server, target }: Destination, { database }: OpenedDump): Promise<LeftOut[]> {
+  if (database?.comment === undefined || (await server.queryOwnership(target.database)) !== undefined) return [];
+  // The captured database came from a restore itself. Its mark would hide that of this one.
+  if (database.comment.includes(MARK_FORMAT)) return [];
+  const make = replaceDatabaseName(database.comment, database, target.database);
+  return [{ what: "the database's comment", why: 'the restore needs the comment for its own notes', make }];
+}
+
+/** Copies the old database's permissions and settings to the restored one, and marks it as checked. */
+export async function markChecked(destination: Destination, { database, beside }: TargetNames, options: MarkOptions) {
+  await destination.server.copyProperties(database, beside);
+  const leftOut = await readOmissions(destination, beside);
+  await destination.server.comment(beside, formatMark(destination, 'checked', options, { leftOut }));
+}
+
+/**
+ * The renamings that put the restored database in place. It gets the old one's comment, and the old one gets the mark.
+ * Rejects with `TargetInUse`.
+ */
+export async function planSwitch(
+  destination: Destination,
+  { names }: Extract<TargetState, { next: 'switch' }>,
+  options: MarkOptions,
+): Promise<Renaming[]> {
+  await assertNoClients(destination, names, true);
+  const { database, beside, keptAs } = names;
+  const databases = await destination.server.listDatabases();
+  const [old, restored] = [database, beside].map((name) => databases.find((each) => each.name === name));
+  const leftOut = parseRestoreMark(restored?.comment)?.leftOut ?? [];
+  if (old === undefined || restored === undefined) {
+    return [{ from: beside, to: database, comment: formatMark(destination, 'in-place', options, { leftOut }) }];
+  }
+  const { comment: was } = old;
+  return [
+    {
+      from: database,
+      to: keptAs,
+      comment: formatMark(destination, 'replaced', options, { by: restored.oid, was, leftOut }),
+    },
+    { from: beside, to: database, comment: parseRestoreMark(was) === undefined ? was : null },
+  ];
+}
+
+/** The renamings that undo a restore. The restored database is kept, because the node may have written to it. */
+export async function planSwitchBack(
+  destination: Destination,
+  { old, names: { database, beside, keptAs } }: Extract<TargetState, { next: 'nothing' }>,
+  options: MarkOptions,
+): Promise<Renaming[]> {
+  const moved = { from: database, to: beside, comment: formatMark(destination, 'taken-back', options) };
+  if (!old) return [moved];
+  const kept = (await destination.server.listDatabases()).find(({ name }) => name === keptAs);
+  const was = parseRestoreMark(kept?.comment)?.was;
+  return [moved, { from: keptAs, to: database, ...(was === undefined ? {} : { comment: was }) }];
+}
+
+/** What a restore has left out, from the mark in a database's comment. */
+export async function readOmissions({ server }: Destination, marked: string): Promise<readonly LeftOut[]> {
+  const found = (await server.listDatabases()).find(({ name }) => name === marked);
+  return parseRestoreMark(found?.comment)?.leftOut ?? [];
+}
+
+/** When this plan last wrote one of these marks for the target. ISO 8601, UTC. */
+export async function findLastMarkTime(
+  { plan, component, server }: Destination,
+  states: readonly RestoreMark['state'][],
+): Promise<string | undefined> {
+  const marks = (await server.listDatabases()).flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
+  const ours = marks.filter(
+    (mark) => states.includes(mark.state) && isMarkFromPlan(mark, toPlannedRestore(plan, component)),
+  );
+  return ours
+    .map(({ at }) => at)
+    .toSorted()
+    .at(-1);
+}
+
+function formatMark(
+  { plan, component }: Destination,
+  state: RestoreMark['state'],
+  { clock, fencedBy }: MarkOptions,
+  { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},
+): string {
+  const { plan: id } = toPlannedRestore(plan, component);
+  const mark: RestoreMark = {
+    format: MARK_FORMAT,
+    set: plan.set,
+    manifest: plan.manifest,
+    artifact: component.artifact.sha256,
+    plan: id,
+    state,
+    ...of,
+    at: Instant.parse(clock.now().toISOString()),
+    fencedBy,
+    ...(leftOut.length === 0 ? {} : { leftOut: [...leftOut] }),
+  };
+  return JSON.stringify(mark);
+}

@@ -1,0 +1,84 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import type { Destination } from './destination.ts';
+import { PlanOutdated, RestoreRunning } from './errors.ts';
+
+/** The databases of a plan, with a connection to each of their servers. */
+export interface Destinations {
+  readonly plan: RestorePlan;
+  /** In the plan's order. */
+  readonly all: readonly Destination[];
+  find(component: string): Destination | undefined;
+  groupByServer(): ReadonlyMap<DatabaseServer, readonly Destination[]>;
+  /** Locks out other restores of the node. Rejects with `RestoreRunning`. */
+  lock(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface DestinationOptions extends ToolOptions {
+  readonly source: (component: string) => PostgresSource;
+}
+
+/** Rejects with `PlanOutdated` if the config has another database than the plan. */
+export async function openDestinations(plan: RestorePlan, options: DestinationOptions): Promise<Destinations> {
+  const servers = new Map<string, DatabaseServer>();
+  const close = async () => void (await Promise.all([...servers.values()].map((server) => server.close())));
+  try {
+    const all: Destination[] = [];
+    for (const component of plan.components) {
+      const { target } = component;
+      if (target.kind !== 'database') continue;
+      const source = options.source(component.component);
+      assertSameDatabase(component.component, target, source);
+      const key = getServerKey(source);
+      const server = servers.get(key) ?? (await openDatabaseServer(source, options));
+      servers.set(key, server);
+      all.push({ plan, component, target, source, server, tools: options });
+    }
+    return {
+      plan,
+      all,
+      find: (name) => all.find(({ component }) => component.component === name),
+      groupByServer: () => Map.groupBy(all, ({ server }) => server),
+      lock: async () => {
+        // Several users of one server have a connection each, but only one of them can take the lock.
+        for (const server of new Map(
+          all.map((destination) => [destination.target.server, destination.server]),
+        ).values()) {
+          if (!(await server.tryLock(`restore ${plan.network}/${plan.node}`))) throw new RestoreRunning(plan.node);
+        }
+      },
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** Identifies a connection. Includes the user, because a transaction runs as one user. */
+export function getServerKey(source: PostgresSource): string {
+  const { host, port, user, via } = parseConnection(source);
+  return JSON.stringify([host, port, user, via]);
+}
+
+/** The address of a server, for people and plans: without user and password. */
+export function formatServerName(source: PostgresSource): string {
+  const { host, port, via } = parseConnection(source);
+  const at = host === '' ? `port ${port}` : `${host}:${port}`;
+  return via.length === 0 ? at : `${at} behind ${via.join(' ')}`;
+}
+
+function assertSameDatabase(
+  component: string,
+  target: { server: string; database: string },
+  source: PostgresSource,
+): void {
+  const now = { server: formatServerName(source), database: parseConnection(source).database };
+  if (now.server === target.server && now.database === target.database) return;
+  throw new PlanOutdated(
+    `${component} is now database ${now.database} on ${now.server}, but was ${target.database} on ${target.server}`,
+  );
+}

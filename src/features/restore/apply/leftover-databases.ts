@@ -1,0 +1,126 @@
+import type { LedgerholdError } from '../../../core/errors.ts';
+import {
+  areFromSameRestore,
+  findLeftoverDatabases,
+  type LeftoverDatabase,
+} from '../../../core/restore/leftover-databases.ts';
+import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import {
+  createTargetInUseError,
+  type DatabaseServer,
+  withDatabaseServer,
+} from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { getManifestKey } from '../../../vault/layout.ts';
+import { formatServerName, getServerKey } from './destinations.ts';
+import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
+
+/** A database that a restore has left. `bytes`: null if this user may not read its size. */
+export interface FoundDatabase extends LeftoverDatabase {
+  readonly server: string;
+  readonly bytes: number | null;
+}
+
+export interface LeftoverOptions extends ToolOptions {
+  /** The node's own vault: other networks may have a node with the same name on a server. */
+  readonly vault: Vault;
+}
+
+/** Queries every server with a database of `node`. Rejects with a named `CaptureFailed` if one does not answer. */
+export async function listLeftoverDatabases(
+  node: string,
+  sources: readonly PostgresSource[],
+  options: LeftoverOptions,
+): Promise<FoundDatabase[]> {
+  const found = new Map<string, FoundDatabase>();
+  await forEachServer(sources, options, async (server, at) => {
+    const open = sources.filter((each) => formatServerName(each) === at).map((each) => parseConnection(each).database);
+    const databases = await server.listDatabases();
+    const manifests = await readManifestDigests(node, databases, options.vault);
+    for (const leftover of findLeftoverDatabases({ node, open, manifests }, databases, sha256)) {
+      const key = `${at} ${leftover.database}`;
+      if (!found.has(key))
+        found.set(key, { ...leftover, server: at, bytes: (await server.querySize(leftover.database)) ?? null });
+    }
+  });
+  return [...found.values()];
+}
+
+/** The SHA-256 digests of the vault's manifests for the sets that the databases' marks name. */
+async function readManifestDigests(
+  node: string,
+  databases: readonly ListedDatabase[],
+  vault: Vault,
+): Promise<ReadonlySet<string>> {
+  const sets = new Set(databases.map(({ comment }) => parseRestoreMark(comment)?.set));
+  const digests = new Set<string>();
+  for (const set of sets) {
+    if (set?.startsWith(`${node}/`) !== true) continue;
+    const stored = await vault.get(getManifestKey(node, Number(set.slice(node.length + 1))));
+    if (stored !== undefined) digests.add(sha256(stored));
+  }
+  return digests;
+}
+
+/**
+ * Drops databases that restores of `node` have left: all of them, or none if one is refused. `orphans` are the other old
+ * databases of these restores, which cannot be undone any more. Rejects with `NotLeftOver`, `TargetInUse`, `NotTheOwner`,
+ * `ForeignSubscription` or a named `CaptureFailed`.
+ */
+export async function dropLeftoverDatabases(
+  node: string,
+  names: readonly string[],
+  sources: readonly PostgresSource[],
+  options: LeftoverOptions,
+): Promise<{ readonly removed: readonly FoundDatabase[]; readonly orphans: readonly FoundDatabase[] }> {
+  const all = await listLeftoverDatabases(node, sources, options);
+  for (const name of names) {
+    const leftover = all.find(({ database }) => database === name);
+    if (leftover === undefined) throw new NotLeftOver(name, 'no restore of this node has left it');
+    if (!leftover.removable) throw new NotLeftOver(name, leftover.when);
+  }
+  const removed = all.filter(({ database }) => names.includes(database));
+  const errors = new Map<FoundDatabase, LedgerholdError | undefined>();
+  await forEachServer(sources, options, async (server, at) => {
+    for (const each of removed.filter((one) => one.server === at)) {
+      // The config may have several users for a server. One who may drop it is enough.
+      if (!errors.has(each) || errors.get(each) !== undefined) errors.set(each, await findDropError(server, each));
+    }
+  });
+  for (const error of errors.values()) if (error !== undefined) throw error;
+  await forEachServer(sources, options, async (server, at) => {
+    for (const each of removed.filter((one) => one.server === at)) {
+      const isThere = (await server.queryOwnership(each.database)) !== undefined;
+      if (isThere && (await findDropError(server, each)) === undefined) await server.drop(each.database);
+    }
+  });
+  const isOrphan = (each: FoundDatabase) => removed.some((one) => areFromSameRestore(one, each));
+  return { removed, orphans: all.filter((each) => !removed.includes(each) && isOrphan(each)) };
+}
+
+/** Why this server's user cannot drop a database. */
+async function findDropError(
+  server: DatabaseServer,
+  { database }: FoundDatabase,
+): Promise<LedgerholdError | undefined> {
+  const clients = await server.listClients(database);
+  if (clients.length > 0) return createTargetInUseError(database, clients);
+  const ownership = await server.queryOwnership(database);
+  if (ownership !== undefined && !ownership.asOwner) return new NotTheOwner(database, ownership);
+  const [foreign] = await server.listForeignSubscriptions(database);
+  return foreign === undefined ? undefined : new ForeignSubscription(database, foreign);
+}
+
+async function forEachServer(
+  sources: readonly PostgresSource[],
+  options: ToolOptions,
+  work: (server: DatabaseServer, at: string) => Promise<void>,
+): Promise<void> {
+  for (const [source] of Map.groupBy(sources, getServerKey).values()) {
+    if (source === undefined) continue;
+    await withDatabaseServer(source, options, (server) => work(server, formatServerName(source)));
+  }
+}

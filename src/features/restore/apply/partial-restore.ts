@@ -1,0 +1,31 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { queryTargetState } from './destination.ts';
+import { type DestinationOptions, openDestinations } from './destinations.ts';
+
+/** A database that an unfinished restore has left. */
+export interface PartialDatabase {
+  readonly component: string;
+  readonly database: string;
+  /** `part`: half restored. `whole`: restored into its staging database. `in-place`: in use. */
+  readonly state: 'part' | 'whole' | 'in-place';
+}
+
+/** Lists what an unfinished restore of this plan has left. Rejects like `openDestinations`. */
+export async function listPartialDatabases(plan: RestorePlan, options: DestinationOptions): Promise<PartialDatabase[]> {
+  const destinations = await openDestinations(plan, options);
+  try {
+    const found: PartialDatabase[] = [];
+    for (const destination of destinations.all) {
+      const { component } = destination.component;
+      const { names, ...state } = await queryTargetState(destination);
+      if (state.next === 'nothing') found.push({ component, database: names.database, state: 'in-place' });
+      if (state.next === 'switch') found.push({ component, database: names.beside, state: 'whole' });
+      if (state.next === 'restore' && state.beside === 'leftover') {
+        found.push({ component, database: names.beside, state: 'part' });
+      }
+    }
+    return found;
+  } finally {
+    await destinations.close();
+  }
+}

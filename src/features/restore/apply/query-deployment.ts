@@ -1,0 +1,51 @@
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { parseEnv, promisify } from 'node:util';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A hanging daemon must not block a plan. */
+const TIMEOUT_MS = 5_000;
+
+/** The output of a program; undefined if it is not installed, fails or does not answer. */
+async function tryRunProgram(
+  env: Environment,
+  program: string,
+  ...args: readonly string[]
+): Promise<string | undefined> {
+  const options = { env: { ...env }, timeout: TIMEOUT_MS };
+  return promisify(execFile)(program, args, options).then(
+    ({ stdout }) => stdout,
+    () => undefined,
+  );
+}
+
+/** Reads the variables of a `docker compose` folder, and the image tag of its containers. */
+export async function inspectCompose(
+  dir: string,
+  env: Environment,
+): Promise<{ readonly variables: Environment; readonly imageTag?: string }> {
+  const variables = parseEnv((await tryReadText(resolve(dir, '.env'))) ?? '');
+  const from = `label=com.docker.compose.project.working_dir=${dir}`;
+  const images = await tryRunProgram(env, 'docker', 'ps', '--all', '--filter', from, '--format', '{{.Image}}');
+  // `start.sh` of Splice takes the version from its bundle, two folders up.
+  const bundle = (await tryReadText(resolve(dir, '../../VERSION')))?.trim();
+  const tag = parseImageTag(images ?? '') ?? env['IMAGE_TAG'] ?? variables['IMAGE_TAG'] ?? bundle;
+  return { variables, ...(tag === undefined || tag === '' ? {} : { imageTag: tag }) };
+}
+
+/** The version of the node's own images, not of PostgreSQL or the web server. */
+const parseImageTag = (images: string): string | undefined =>
+  /\/(?:canton-participant|validator-app):([\w][\w.-]*)/.exec(images)?.[1];
+
+/** Undefined if the file cannot be read. */
+const tryReadText = (path: string): Promise<string | undefined> => readFile(path, 'utf8').catch(() => undefined);
+
+/** The systemd unit of `ledgerhold serve`, if this machine has it under the name in `examples/systemd`. */
+export async function findBackupService(env: Environment): Promise<{ readonly service: string } | undefined> {
+  const service = 'ledgerhold';
+  const enabled = await tryRunProgram(env, 'systemctl', 'is-enabled', service);
+  const active = enabled === undefined ? await tryRunProgram(env, 'systemctl', 'is-active', service) : enabled;
+  return active === undefined ? undefined : { service };
+}

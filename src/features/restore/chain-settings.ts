@@ -1,0 +1,85 @@
+import { isChainNode } from '../../config/order.ts';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import type { Vault } from '../../core/vault.ts';
+import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
+import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
+import { listVaultNodes } from '../../vault/manifests.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { resolveProgramPath, resolveUserPath } from '../shared/paths.ts';
+import { UsageError } from '../shared/usage-error.ts';
+
+/** Options for a client. Each replaces the value of the config. */
+export interface ClientOverrides {
+  readonly client?: Client;
+  readonly binary?: string;
+  readonly genesis?: string;
+}
+
+export interface ClientSettings {
+  readonly client: Client;
+  /** A path, or the name of a program on PATH. */
+  readonly binary: string;
+  /** Absolute. */
+  readonly genesis: string | undefined;
+  readonly args: readonly string[];
+}
+
+/**
+ * The chain to use: the named node if it is a chain, or the only chain of a vault without sets of other nodes. Undefined:
+ * use sets. Rejects with `UsageError` if there are several chains.
+ */
+export async function resolveChain(vault: Vault, named: string | undefined): Promise<string | undefined> {
+  const chains = await listVaultNodes(vault, 'chain');
+  if (named !== undefined) return chains.includes(named) ? named : undefined;
+  const [only, another] = chains;
+  if (only === undefined) return undefined;
+  // The payloads of a chain do not count as another node.
+  const payloads = chains.map(toPayloadNodeName);
+  if ((await listVaultNodes(vault)).some((node) => !payloads.includes(node))) return undefined;
+  if (another === undefined) return only;
+  throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
+}
+
+/**
+ * Resolves a chain's client settings: from `overrides`, else from the config, else from the newest record, which is
+ * read only if needed.
+ */
+export async function resolveClientSettings(
+  overrides: ClientOverrides,
+  cwd: string,
+  ctx: LoadedConfig | undefined,
+  name: string,
+  readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
+): Promise<ClientSettings> {
+  const node = ctx?.config.nodes.filter(isChainNode).find((each) => each.name === name);
+  const client = overrides.client ?? node?.client ?? parseClient((await readNewestRecord())?.client);
+  if (client === undefined) {
+    throw new UsageError(`the client for ${name} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
+  }
+  const { genesis, binary, args = [] } = node?.restore ?? {};
+  const configured = genesis === undefined ? undefined : ctx?.path(genesis);
+  return {
+    client,
+    binary:
+      resolveProgram(overrides.binary, (file) => resolveUserPath(cwd, file)) ??
+      resolveProgram(binary, (file) => ctx?.path(file) ?? file) ??
+      CLIENT_COMMANDS[client].program,
+    genesis: overrides.genesis === undefined ? configured : resolveUserPath(cwd, overrides.genesis),
+    args,
+  };
+}
+
+const parseClient = (name: string | undefined) => CLIENTS.find((each) => each === name);
+
+const resolveProgram = (program: string | undefined, path: (file: string) => string): string | undefined =>
+  program === undefined ? undefined : resolveProgramPath(program, path);
+
+/** Returns the path of the genesis file. Throws `UsageError` if there is none. */
+export function requireGenesis({ genesis }: Pick<ClientSettings, 'genesis'>): string {
+  if (genesis !== undefined) return genesis;
+  throw new UsageError(
+    'the genesis file of the chain is missing',
+    'Give the file that its nodes run with: --genesis FILE, or `restore.genesis` in the config.',
+  );
+}

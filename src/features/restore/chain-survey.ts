@@ -1,0 +1,182 @@
+import { join } from 'node:path';
+import type { EthereumNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { isSubscribedToChain, wantsChainFiles } from '../../core/members/delivery.ts';
+import type { Conflict, Survivor } from '../../core/restore/chain-plan.ts';
+import type { Vault } from '../../core/vault.ts';
+import { createFolderVault } from '../../local/folder-vault.ts';
+import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
+import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
+import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { readMembers } from '../../vault/members/members.ts';
+import { readRpcAddress } from '../backup/chain/source.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import type { BaseContext, VaultContext } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { openVault, parseVaultLocation } from '../shared/vaults.ts';
+import { compareSurvivor, compareWithHighest, openHistoryBranch } from './apply/chain/survivors.ts';
+import { assertHistoryVerified, readValidHistory } from './apply/chain/valid-history.ts';
+
+/** The blocks that are to be restored. */
+export interface SurveyedChain {
+  readonly network: string;
+  readonly node: string;
+  readonly vault: Vault;
+  readonly records: readonly ChainRecord[];
+  readonly publicKeys: readonly string[];
+}
+
+/** The surviving nodes and copies of a chain, and their conflicts with the restore. */
+export interface Survey {
+  readonly survivors: Survivor[];
+  readonly conflicts: Conflict[];
+}
+
+/** `open` rejects with a `LedgerholdError` if a secret of the address is missing. */
+export interface NamedNode {
+  readonly name: string;
+  readonly open: () => Promise<LiveNode>;
+}
+
+export function listConfiguredNodes(ctx: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+  return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
+    name: each.name,
+    open: async () => openLiveNode(await readRpcAddress(ctx, each.name, each), signal),
+  }));
+}
+
+/** The config's entry for a chain. Undefined without a config, or with that of another network. */
+export function findChainConfig(
+  ctx: LoadedConfig | undefined,
+  { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
+): EthereumNode | undefined {
+  if (ctx?.config.network !== network) return undefined;
+  return ctx.config.nodes.filter(isChainNode).find(({ name }) => name === node);
+}
+
+/**
+ * Compares the config's nodes, and those at `urls`, with the blocks to restore and with the genesis, if it is known.
+ * Rejects if one of `urls` cannot be compared.
+ */
+export async function surveyNodes(
+  { signal }: Pick<BaseContext, 'signal'>,
+  ctx: LoadedConfig | undefined,
+  chain: SurveyedChain,
+  genesis: unknown,
+  urls: readonly string[] = [],
+): Promise<Survey> {
+  const config = findChainConfig(ctx, chain);
+  const given = urls.map((url): NamedNode => {
+    // Path and login may be secret.
+    const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
+    return { name, open: async () => openLiveNode({ name, url }, signal) };
+  });
+  const nodes = [...given, ...(ctx && config ? listConfiguredNodes(ctx, config, signal) : [])];
+  const restored = openHistoryBranch(chain.vault, chain.records);
+  const compared = await mapConcurrent(nodes, ({ name, open }) =>
+    compareSurvivor({ name, kind: 'node' }, open, restored),
+  );
+  const survivors = await compareWithHighest(compared, (index) => nodes[index]?.open());
+  assertCompared(survivors.slice(0, given.length), '--survivor');
+  const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
+  const rules = genesis === undefined ? undefined : await compareRules(ours, genesis);
+  const conflicts = survivors.flatMap(findConflict);
+  if (rules?.problem !== undefined) {
+    conflicts.push({
+      hazard: 'other-rules',
+      why: `the genesis ${rules.problem}`,
+      remedy: `${USE_CURRENT_GENESIS} Then make a new plan.`,
+    });
+  }
+  return { survivors, conflicts };
+}
+
+export const USE_CURRENT_GENESIS =
+  'Use the genesis file that the nodes run with now, with every transition and fork that the members have added.';
+
+/**
+ * Compares a genesis with the rules that nodes run with. `problem` completes the sentence "the genesis …". `compared`
+ * counts the nodes that report their rules.
+ */
+export async function compareRules(
+  nodes: readonly NamedNode[],
+  genesis: unknown,
+): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
+  const reports = await mapConcurrent(nodes, async ({ name, open }) => {
+    const node = await open().catch((error: unknown) => {
+      if (!(error instanceof LedgerholdError)) throw error;
+    });
+    return { name, config: await node?.readConfig() };
+  });
+  const shown = reports.filter(({ config }) => config !== undefined);
+  const problems = shown.flatMap(({ name, config }) => {
+    const missing = findMissingRules(genesis, config);
+    return missing.length === 0 ? [] : [`lacks rules that ${name} runs with: ${missing.join(', ')}`];
+  });
+  return { compared: shown.length, problem: problems[0] };
+}
+
+/**
+ * Compares the copies at `places`, the second vault, and the folders of registered members with the blocks to restore.
+ * Only what a trusted key has signed counts. Rejects if one of `places` cannot be compared.
+ */
+export async function surveyCopies(
+  { resolvePath, signal, findConfig }: VaultContext,
+  chain: SurveyedChain,
+  locations: readonly string[] = [],
+): Promise<Survey> {
+  const given = await Promise.all(
+    locations.map((location) => openVault(parseVaultLocation(location, resolvePath('.')), (path) => path)),
+  );
+  const known = (await listKnownCopies(findConfig(), chain)).filter(
+    ({ url }) => ![chain.vault, ...given].some((each) => each.url === url),
+  );
+  const restored = openHistoryBranch(chain.vault, chain.records);
+  const survivors = await mapConcurrent([...given, ...known], (vault) => {
+    const open = async () => {
+      const history = await readValidHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
+      if (chain.publicKeys.length > 0) assertHistoryVerified(history);
+      return openHistoryBranch(vault, history.records);
+    };
+    return compareSurvivor({ name: vault.url, kind: 'copy' }, open, restored);
+  });
+  assertCompared(survivors.slice(0, given.length), '--compare');
+  return { survivors, conflicts: survivors.flatMap(findConflict) };
+}
+
+/** Lists the second vault and the members' folders. Omits members' buckets, which only their owners may list. */
+async function listKnownCopies(ctx: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
+  const { members } = await readMembers(chain.vault);
+  const folders = members.flatMap(({ value }) =>
+    value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)
+      ? [createFolderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
+      : [],
+  );
+  const second = findChainConfig(ctx, chain) === undefined ? undefined : ctx?.config.secondVault;
+  return ctx === undefined || second === undefined ? folders : [await openVault(second, ctx.path), ...folders];
+}
+
+/** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */
+function assertCompared(survivors: readonly Survivor[], option: string): void {
+  const failed = survivors.find(({ state }) => state === 'unknown');
+  if (failed !== undefined) throw new UsageError(failed.text, `Correct ${option}, or leave it out.`);
+}
+
+/**
+ * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A copy that is ahead is one.
+ */
+export function findConflict({ kind, state, name, text }: Survivor): Conflict[] {
+  if (state === 'other-chain') {
+    return [{ hazard: 'other-branch', why: text, remedy: 'Check its address, and that the plan is for this network.' }];
+  }
+  if (state === 'other-branch') {
+    const remedy =
+      'Agree with the members on one branch, and keep a copy of the other. Stop the nodes of the other branch, and restore them too. Then make a new plan.';
+    return [{ hazard: 'other-branch', why: text, remedy }];
+  }
+  if (kind === 'node' || state !== 'ahead') return [];
+  return [{ hazard: 'newer-copy', why: text, remedy: `Make the plan from the highest copy: --vault ${name}.` }];
+}

@@ -1,0 +1,54 @@
+import { areFromSameRestore } from '../../../core/restore/leftover-databases.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { getHoldsPrefix } from '../../../vault/layout.ts';
+import type { StoredManifest } from '../../../vault/manifests.ts';
+import { queryWithFallback } from '../../backup/in-progress.ts';
+import { getNode } from '../../shared/config.ts';
+import type { BaseContext, Context } from '../../shared/context.ts';
+import { type FoundDatabase, listLeftoverDatabases } from '../apply/leftover-databases.ts';
+import { prepareStoppedNode } from './prepare-stopped.ts';
+import { resolveRestoreSources } from './sources.ts';
+
+/** A leftover database, with the command that removes it. */
+export type RemovableDatabase = FoundDatabase & { readonly remove: string };
+
+/**
+ * Databases that restores have left on a node's servers. Queries the servers only if the vault shows an earlier restore or
+ * drill. `unasked`: why the servers could not be queried.
+ */
+export async function queryLeftoverDatabases(
+  ctx: Context,
+  vault: Vault,
+  last: StoredManifest | undefined,
+): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
+  if (last === undefined || !(await hasAnyKey(vault, getHoldsPrefix(last.value.node)))) return { answer: [] };
+  return queryWithFallback(async () => {
+    const { node } = await prepareStoppedNode(ctx, getNode(ctx.config, last.value.node), vault, last);
+    const sources = [...(await resolveRestoreSources(ctx, node)).values()];
+    const found = await listLeftoverDatabases(last.value.node, sources, { environment: ctx.childEnv, vault });
+    return found.map((each) => {
+      const names = found.filter((other) => other === each || areFromSameRestore(other, each));
+      return {
+        ...each,
+        remove: formatRemoveCommand(
+          ctx,
+          names.map(({ database }) => database),
+        ),
+      };
+    });
+  }, []);
+}
+
+async function hasAnyKey(vault: Vault, prefix: string): Promise<boolean> {
+  for await (const _ of vault.list(prefix)) return true;
+  return false;
+}
+
+/** The `restore remove` command for these databases. Adds `--` if a name looks like an option. */
+export const formatRemoveCommand = (ctx: BaseContext, databases: readonly string[]): string =>
+  [
+    ctx.formatCommand(['restore', 'remove']),
+    ...(databases.some((name) => name.startsWith('-')) ? ['--'] : []),
+    ...databases.map(quoteShellArg),
+  ].join(' ');

@@ -1,0 +1,136 @@
+import type { AnyNode } from '../../../../config/nodes.ts';
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { formatSetId } from '../../../../core/names.ts';
+import type { ByteFilter } from '../../../../core/ports.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { Manifest } from '../../../../core/sets/manifest.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import {
+  findMissingResources,
+  formatCreatableLines,
+  formatManualLines,
+} from '../../../../protocols/canton-users/compare.ts';
+import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
+import { openArtifact } from '../../../../vault/artifact.ts';
+import { readReceipts } from '../../../../vault/manifests.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import type { BaseContext } from '../../../shared/context.ts';
+import { openDecryption } from '../../../shared/decryption.ts';
+import {
+  findFirstRestoreTime,
+  findLastCapture,
+  type ParticipantState,
+  readCapturedParticipantId,
+  readParticipantStates,
+} from './captures.ts';
+
+/**
+ * Describes the users that each participant will be missing after the planned restore: those in its newest capture but
+ * not in the last capture before the set. Returns no lines for a participant whose users are not captured.
+ */
+export async function describeUsersAddedSince(
+  ctx: BaseContext,
+  plan: PlannedSet,
+  { config }: LoadedConfig,
+  vault: Vault,
+  identity: string | undefined,
+): Promise<string[]> {
+  const nodes = config.nodes.filter(({ protocol }) => protocol === 'canton-users');
+  try {
+    return nodes.length === 0 ? [] : await describeParticipants(ctx, plan, nodes, vault, identity);
+  } catch (error) {
+    // The databases can be restored without this list.
+    if (!(error instanceof LedgerholdError)) throw error;
+    return [`Nobody knows which users were added since the set: ${error.message}`];
+  }
+}
+
+type PlannedSet = Pick<RestorePlan, 'node' | 'seq' | 'components'>;
+
+async function describeParticipants(
+  ctx: BaseContext,
+  { node, seq, components }: PlannedSet,
+  nodes: readonly AnyNode[],
+  vault: Vault,
+  identity: string | undefined,
+): Promise<string[]> {
+  const lines: string[] = [];
+  for (const state of await readParticipantStates(vault, node, seq)) {
+    if (!components.some(({ component }) => component === state.component)) continue;
+    const until = (await findFirstRestoreTime(vault, node, state)) ?? ctx.clock.now().toISOString();
+    const captures = await findCaptures(vault, nodes, state, until);
+    if (captures === undefined) continue;
+    const { newest } = captures;
+    const argv = ['restore', 'users', '--node', newest.node, '--set', formatSetId(newest.node, newest.seq)];
+    const command = ctx.formatCommand(argv, { ...(identity !== undefined && { identity }) });
+    lines.push(...(await describeAddedUsers(captures, command, vault, () => openDecryption(ctx, identity))));
+  }
+  return lines;
+}
+
+interface Captures {
+  readonly newest: Manifest;
+  /** The last capture before the set. */
+  readonly before: Manifest | undefined;
+}
+
+async function findCaptures(
+  vault: Vault,
+  nodes: readonly AnyNode[],
+  { identity, at }: ParticipantState,
+  until: string,
+): Promise<Captures | undefined> {
+  for (const { name } of nodes) {
+    const newest = await findLastCapture(vault, name, until);
+    if (newest === undefined || (await readCapturedParticipantId(vault, newest)) !== identity) continue;
+    return { newest, before: await findLastCapture(vault, name, at) };
+  }
+  return undefined;
+}
+
+async function describeAddedUsers(
+  { newest, before }: Captures,
+  command: string,
+  vault: Vault,
+  decryption: () => Promise<ByteFilter | undefined>,
+): Promise<string[]> {
+  const run = `Run \`${command}\` when the participant runs`;
+  const fallback = `${run}: it creates the users and rights that were added since.`;
+  if (before === undefined) return [fallback];
+  if (before.seq === newest.seq) {
+    const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
+    return [`Nobody knows which users were added since the set: they were last captured before it, at ${last}.`];
+  }
+  try {
+    const decrypt = await decryption();
+    const then = await readCapturedUsers(vault, before, decrypt);
+    const now = await readCapturedUsers(vault, newest, decrypt);
+    const missing = findMissingResources(then, now);
+    const lines = [...formatCreatableLines(missing), ...formatManualLines(missing)];
+    const between = `between ${then.at} and the last capture, ${now.at}`;
+    if (lines.length === 0) return [`No users, rights, parties or packages were added ${between}.`];
+    const more = lines.length - MAX_LISTED;
+    return [
+      `${run}. It creates the users, rights and parties that were added ${between}, and names the rest: ${lines.length}`,
+      ...lines.slice(0, MAX_LISTED).map((line) => `added since: ${line}`),
+      ...(more > 0 ? [`and ${more} more, which the same command lists with --dry-run`] : []),
+    ];
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return [`${fallback} They cannot be listed now: ${error.message}`];
+  }
+}
+
+/** Keeps the plan short enough to read. */
+const MAX_LISTED = 50;
+
+async function readCapturedUsers(
+  vault: Vault,
+  { components: [captured] }: Manifest,
+  decrypt: ByteFilter | undefined,
+): Promise<UsersDocument> {
+  const { end } = await readReceipts(vault, { start: captured?.start.key ?? '', end: captured?.end.key ?? '' });
+  const [artifact] = end?.value.artifacts ?? [];
+  if (artifact === undefined) throw new TypeError('a sealed set has an artifact');
+  return parseUsersDocument(Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt))));
+}

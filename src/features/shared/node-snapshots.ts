@@ -1,0 +1,80 @@
+import type { SetNode } from '../../config/nodes.ts';
+import { isSetNode } from '../../config/order.ts';
+import type { Config } from '../../config/schema.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
+import type { VolumeJanitor } from '../../core/sets/volumes.ts';
+import { parseEbsSnapshotId } from '../../core/sets/volumes-ebs.ts';
+import type { ManagedSnapshot, SnapshotJanitor } from '../../core/snapshots/janitor.ts';
+import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
+import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
+import { listFetchedComponents, protocols } from '../../protocols/registry.ts';
+import type { Volume } from '../../protocols/volumes.ts';
+import type { BaseContext } from './context.ts';
+
+/** The longest gap between retained sets at which the ledger accepts a restored node. Undefined for unknown ledgers. */
+export function getMaxGapHours(protocol: string): number | undefined {
+  const days = protocols.find(({ name }) => name === protocol)?.restore.maxAgeDays;
+  return days === undefined ? undefined : days * 24;
+}
+
+/** A node's snapshots in the account and Region of the credentials; undefined if the node has no database in RDS. */
+export const listRdsSnapshots = async (config: Config, name: string): Promise<readonly ManagedSnapshot[] | undefined> =>
+  (await openRdsJanitor(config, name))?.list(name);
+
+/** Opens what lists and deletes a node's RDS snapshots. Undefined if the node has no database in RDS. */
+export async function openRdsJanitor({ network, nodes }: Config, name: string): Promise<SnapshotJanitor | undefined> {
+  const node = nodes.find((each) => each.name === name);
+  const sources: object[] = node !== undefined && isSetNode(node) ? Object.values(node.components) : [];
+  if (!sources.some((source) => 'rds' in source || 'rdsCluster' in source)) return undefined;
+  const { openSnapshotJanitor } = await import('../../aws/snapshots/open-janitor.ts');
+  return openSnapshotJanitor(network);
+}
+
+/** By component: the volumes of databases that are not dumped. */
+export const getDatabaseVolumes = ({ components }: SetNode): ReadonlyMap<string, Volume> =>
+  new Map(
+    Object.entries(components).flatMap(([component, { postgres }]) =>
+      postgres?.volume === undefined ? [] : [[component, postgres.volume]],
+    ),
+  );
+
+/** The volumes of a node that are backed up by snapshots. */
+export const listNodeVolumes = (node: SetNode): Volume[] => [
+  ...listFetchedComponents(node).flatMap(({ volume }) => volume ?? []),
+  ...getDatabaseVolumes(node).values(),
+];
+
+/** Opens what lists and deletes a node's volume snapshots. Undefined if the node has no such volumes. */
+export async function openVolumeJanitor(
+  { childEnv, signal }: Pick<BaseContext, 'childEnv' | 'signal'>,
+  config: Config,
+  name: string,
+): Promise<VolumeJanitor | undefined> {
+  const node = config.nodes.find((each) => each.name === name);
+  if (node === undefined || !isSetNode(node)) return undefined;
+  const volumes = listNodeVolumes(node);
+  const clusters = new Map<string, Cluster>();
+  for (const each of volumes) {
+    if ('claim' in each) clusters.set(JSON.stringify([each.context, each.namespace]), each);
+  }
+  const regions = new Set(volumes.flatMap((each) => ('ebs' in each ? [each.region] : [])));
+  if (clusters.size === 0 && regions.size === 0) return undefined;
+  const environment = omitSecretVariables(childEnv, config);
+  const clusterJanitor = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
+    createKubectl(cluster, environment, signal),
+  );
+  const ebs = regions.size === 0 ? undefined : await (await import('../../aws/volumes/open.ts')).openEbs();
+  const getRegionJanitor = (region: string) => ebs?.janitor(config.network, region) ?? clusterJanitor;
+  return {
+    list: async (owner) => {
+      const found = [...(await clusterJanitor.list(owner))];
+      for (const region of regions) found.push(...(await getRegionJanitor(region).list(owner)));
+      const places = new Set(volumes.map((each) => ('ebs' in each ? each.region : each.namespace)));
+      return { snapshots: found, places };
+    },
+    remove: (snapshot) => {
+      const region = parseEbsSnapshotId(snapshot.id)?.region;
+      return (region === undefined ? clusterJanitor : getRegionJanitor(region)).remove(snapshot);
+    },
+  };
+}

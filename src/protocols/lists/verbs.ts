@@ -1,6 +1,0 @@
-// Written by `node scripts/list-ledgers.ts` from src/protocols/ledgers.ts.
-export const splice = {
-  title: 'Splice validator',
-  verbs: ['recover', 'derive-identities', 'roll-forward', 'data-snapshot', 'place-snapshot', 'remove-snapshot'],
-};
-export const multichain = { title: 'MultiChain', verbs: ['sync-standby'] };
