@@ -4,7 +4,7 @@ import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { SecretMissing } from '../../src/config/secrets.ts';
 import {
   assertLocalCaptureSupported,
-  describeSnapshotCall,
+  describeRdsSnapshotCall,
   listRdsSources,
 } from '../../src/features/backup/snapshot-sources.ts';
 import {
@@ -90,7 +90,9 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
     const mediator = 'postgres: { url: { env: MEDIATOR_DB_URL }, sslRootCert: ./db-ca.pem }';
     const prepared = await prepare(urls, synchronizer.replace(mediator, 'rdsCluster: my-db'));
     expect(prepared.databases.has('mediator')).toBe(false);
-    expect(listRdsSources(prepared.node).map(describeSnapshotCall)).toEqual(['rds:CreateDBClusterSnapshot of my-db']);
+    expect(listRdsSources(prepared.node).map(describeRdsSnapshotCall)).toEqual([
+      'rds:CreateDBClusterSnapshot of my-db',
+    ]);
     expect(() => assertLocalCaptureSupported(prepared)).toThrow(NotSupportedYet);
     expect(() =>
       assertLocalCaptureSupported({ ...prepared, node: { ...prepared.node, components: {} } }),

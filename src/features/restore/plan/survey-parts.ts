@@ -19,7 +19,7 @@ import {
 import {
   type ConfiguredPart,
   listInvariants,
-  prepareStoppedNode,
+  prepareNodeAtNewestSet,
   readAgeLimit,
   readCurrentPosition,
   withSnapshot,
@@ -54,7 +54,7 @@ export async function surveyParts(
   const logs = new Map<string, readonly RestoreEntry[]>();
   for (const { node, config } of affected) {
     if (nodes.has(node)) continue;
-    nodes.set(node, await prepareStoppedNode(ctx, config, options.vault));
+    nodes.set(node, await prepareNodeAtNewestSet(ctx, config, options.vault));
     logs.set(node, await readRestoreEntries(options.vault, node, options.publicKeys));
   }
   const present = new Map<string, CurrentState>();

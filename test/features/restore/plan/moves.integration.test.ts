@@ -75,7 +75,7 @@ test.each([
 
 test('after a failover, runs refuse the old primary in any spelling, until a failover comes back to it', async () => {
   await using network = await deployNetwork(inFargate('postgresql://node@Primary.internal/ledger?sslmode=require'));
-  const { ctx: ctx } = await openContext(network);
+  const { ctx } = await openContext(network);
   const failOver = (from: string, to: string) => {
     const address = (host: string) => `postgres://${host}.internal:5432/ledger`;
     const plan = { moves: [{ id: 'bank/participant', from: address(from), to: address(to) }] };

@@ -223,7 +223,7 @@ async function writeVerifiedBlocks(
   target: FileHandle,
   onBytes: (bytes: Uint8Array) => void,
 ): Promise<void> {
-  const { blocks, getStoredDigest: getStoredDigest } = openChainFile(vault, node, file);
+  const { blocks, getStoredDigest } = openChainFile(vault, node, file);
   async function* writeBlocks(): AsyncGenerator<Uint8Array> {
     for await (const bytes of blocks) {
       signal?.throwIfAborted();
