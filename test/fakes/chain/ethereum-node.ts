@@ -67,7 +67,8 @@ export async function ethereumNode(options: EthereumNodeOptions): Promise<Ethere
   const limits = { items: dialect.items, ...options.limits };
   const blocks = await chainOf(options.blocks);
   const state = { head: options.head ?? Math.max(...blocks.keys()), finalized: options.finalized };
-  const [faults, requests]: [CallFault[], Asked[][]] = [[], []];
+  const faults: CallFault[] = [];
+  const requests: Asked[][] = [];
   const spoilt = new Map<number, { readonly fault: BlockFault; left: number }>();
   let listener: (before: number) => void = () => {};
   const timers = new Set<NodeJS.Timeout>();

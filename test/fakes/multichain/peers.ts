@@ -28,7 +28,8 @@ export function makePeers(chain: Chain): Peers {
     leave: (node) => void there.delete(node),
     mine: () => {
       const spent = new Set<string>();
-      const [valid, invalid]: [string[], string[]] = [[], []];
+      const valid: string[] = [];
+      const invalid: string[] = [];
       for (const { txid, from } of sent.splice(0)) {
         (spent.has(from) ? invalid : valid).push(txid);
         spent.add(from);

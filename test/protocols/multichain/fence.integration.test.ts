@@ -25,7 +25,9 @@ describe('a restore of a MultiChain node into another one', () => {
   let network: Network;
   let peers: Peers;
   /** `master` was captured; `fresh` is to replace it; `replica` belongs to somebody else. */
-  let [master, fresh, replica]: StandIn[] = [];
+  let master: StandIn | undefined;
+  let fresh: StandIn | undefined;
+  let replica: StandIn | undefined;
   const cli = (...args: string[]) => runCli(args, { cwd, env: { ...process.env, RPC_PASSWORD: password } });
   const json = async (...args: string[]) => (await cli(...args, '--json')).json();
   const apply = (...more: string[]) => json('restore', 'apply', 'plan.json', ...more);

@@ -91,7 +91,8 @@ test('a node with 1,000 addresses is lost and comes back, though the restore is 
   const before = holdings(master);
   await master[Symbol.asyncDispose]();
 
-  let [imports, child]: [number, ChildProcess | undefined] = [0, undefined];
+  let imports = 0;
+  let child: ChildProcess | undefined;
   const killing = (method: string) => {
     imports += method === 'importprivkey' ? 1 : 0;
     if (imports !== 2 || child === undefined) return;

@@ -21,7 +21,8 @@ export async function watchedNode(
   settings: Partial<ChainNodeSettings> & { readonly totalMs?: number } = {},
 ): Promise<Watched> {
   const fake = await ethereumNode(options);
-  const [warnings, pauses]: [string[], number[]] = [[], []];
+  const warnings: string[] = [];
+  const pauses: number[] = [];
   const node = openChainNode({
     name: 'node-1',
     url: `${fake.url}/v3/${SECRET_PATH}`,

@@ -45,7 +45,8 @@ class Reader {
 
   /** Up to `close`, which is taken, too. */
   body(close: '}' | ''): HclFile {
-    const [attributes, blocks]: [Record<string, unknown>, Record<string, HclFile>] = [{}, {}];
+    const attributes: Record<string, unknown> = {};
+    const blocks: Record<string, HclFile> = {};
     for (;;) {
       this.#lines();
       const [kind, name] = this.#next();

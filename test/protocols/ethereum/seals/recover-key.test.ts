@@ -16,7 +16,8 @@ const describeWithNative =
   native === undefined
     ? describe.skip.bind(undefined, 'native (no binary for this machine)')
     : describe.bind(undefined, 'native');
-let [wasm, keccak]: [RecoverKey, Keccak] = [() => undefined, () => new Uint8Array(32)];
+let wasm: RecoverKey = () => undefined;
+let keccak: Keccak = () => new Uint8Array(32);
 beforeAll(async () => {
   [wasm, keccak] = [await loadWasmKeyRecovery(), await createKeccak256()];
 });

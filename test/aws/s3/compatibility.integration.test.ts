@@ -63,7 +63,8 @@ test('one that refuses every write is not blamed for its conditions', async () =
 });
 
 test('one whose listings are late is refused', async () => {
-  let [before, now]: (S3Answer | undefined)[] = [];
+  let before: S3Answer | undefined;
+  let now: S3Answer | undefined;
   otherwise((request, s3) => {
     if (request.operation !== 'ListObjectsV2') return s3(request);
     [before, now] = [now, s3(request)];

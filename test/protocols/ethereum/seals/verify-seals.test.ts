@@ -9,7 +9,11 @@ import {
   sealedChain,
 } from '../../../support/chain/sealed-chain.ts';
 
-let [a, b, c, d, e]: Member[] = [];
+let a: Member | undefined;
+let b: Member | undefined;
+let c: Member | undefined;
+let d: Member | undefined;
+let e: Member | undefined;
 let four: Member[] = [];
 beforeAll(async () => {
   [a, b, c, d, e] = await members(5);
@@ -82,10 +86,8 @@ describe('the seals of a chain', () => {
 describe('votes', () => {
   /** Three of four vote the fifth in; then three of five vote the first out. */
   const changing = (inHeaders: boolean): Partial<SealedBlock>[] => {
-    const [five, without] = [
-      [...four, e],
-      [b, c, d, e],
-    ] as [Member[], Member[]];
+    const five = [...four, e] as Member[];
+    const without = [b, c, d, e] as Member[];
     const after = (validators: Member[]) => (inHeaders ? { validators } : {});
     const joins = [a, b, c].map((proposer) => ({ proposer, vote: { on: e, add: true } }));
     const leaves = [d, e, b].map((proposer) => ({ proposer, vote: { on: a, add: false }, ...after(five) }));

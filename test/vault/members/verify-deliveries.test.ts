@@ -71,7 +71,9 @@ async function signAgain<T extends DeliveryReceipt | ReadBack>(
 ): Promise<void> {
   const value = JSON.parse(Buffer.from(objects.get(key) ?? []).toString());
   let bytes = toCanonicalBytes({ ...value, ...change(value), signer: await signer.fingerprint() });
-  for (let [at, n] = [key, value.seq as number]; ; ) {
+  let at = key;
+  let n = value.seq as number;
+  for (;;) {
     objects.set(at, bytes);
     objects.set(getSignatureKey(at, sha256(bytes)), await signer.sign(bytes));
     at = at.replace(/\d{8}/, String(++n).padStart(8, '0'));
