@@ -9,6 +9,7 @@ Its CloudFormation gives a bucket the locks of objects that the template asks fo
 Where IAM decides, a call that names a snapshot is about that snapshot, and one that lists them about all
 snapshots, and not about everything.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
+Of the cron schedules only those of every minute fire, so that no test depends on the time of day.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
 Policies may ask whether a write of S3 has a condition, and whether it creates an object; a session's principal is its
@@ -160,7 +161,15 @@ secretsmanager._list_secrets = list_secrets_with_keys
 invoke_target = eventbridge._invoke_target
 
 
+def is_due_by_time_of_day(schedule):
+    """Such a schedule would add a run to whichever test happens to pass the full hour. One of every minute is not."""
+    cron = re.match(r"cron\((\S+) ", schedule.get("ScheduleExpression", ""))
+    return cron is not None and cron[1] not in ("*", "0/1", ",".join(map(str, range(60))))
+
+
 def invoke_at_its_time(target, event, rule, view=None):
+    if event.get("Source") == "aws.scheduler" and is_due_by_time_of_day(rule):
+        return None
     if event.get("Source") == "aws.scheduler" and target.get("Input"):
         # Its turns are some seconds late; schedules are due at whole minutes.
         due = time.strftime("%Y-%m-%dT%H:%M:00Z", time.gmtime(event["Time"]))
