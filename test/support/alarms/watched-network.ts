@@ -7,19 +7,11 @@ import { PROGRAM } from '../cli/world.ts';
 import { COMMON, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
 import { BIN, programsOf } from '../emulators/emulator.ts';
 import type { Ministack } from '../emulators/ministack.ts';
+import { changeSchedule, listSchedules, type Scheduled } from '../emulators/scheduler.ts';
 import type { Reader } from './runbook.ts';
 import { type AlarmProperties, type Datapoint, embeddedMetrics, stateOf } from './state.ts';
 
 const run = promisify(execFile);
-
-/** What a schedule starts, as Lambda or Step Functions gets it. */
-export interface Scheduled {
-  readonly Name: string;
-  readonly GroupName: string;
-  readonly State: string;
-  readonly ScheduleExpression: string;
-  readonly Target: { readonly Arn: string; readonly Input: string };
-}
 
 /** A deployed network, as its watchdog sees it and as its operator does. */
 export interface WatchedNetwork {
@@ -41,7 +33,7 @@ export interface WatchedNetwork {
 export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Promise<WatchedNetwork> {
   const reader = await operator(network, nodes);
   const aws = aboutAws(network.ministack);
-  const schedules = () => schedulesOf(aws);
+  const schedules = () => listSchedules(network.ministack);
   const alarms = await alarmsOf(network);
   const watchdog = (await schedules()).find(({ ScheduleExpression }) => ScheduleExpression === 'rate(5 minutes)');
   if (watchdog === undefined) throw new Error('nothing is scheduled every five minutes');
@@ -75,29 +67,8 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
       const lines = await linesSince(aws, logGroups[0]?.logGroupName ?? step, 0);
       return lines.map((line) => (JSON.parse(line) as { message: string }).message);
     },
-    setSchedule: (schedule, State) => changeSchedule(aws, schedule, { State }),
+    setSchedule: (schedule, State) => changeSchedule(network.ministack, schedule, { State }),
   };
-}
-
-export async function schedulesOf(aws: WatchedNetwork['aws']): Promise<Scheduled[]> {
-  const { Schedules } = await aws<{ Schedules: Scheduled[] }>('scheduler', 'list-schedules');
-  return Promise.all(
-    Schedules.map(({ Name, GroupName }) =>
-      aws<Scheduled>('scheduler', 'get-schedule', '--name', Name, '--group-name', GroupName),
-    ),
-  );
-}
-
-/** All that is not in `change` stays as it is. */
-export async function changeSchedule(
-  aws: WatchedNetwork['aws'],
-  schedule: Scheduled,
-  change: Partial<Pick<Scheduled, 'State' | 'ScheduleExpression'>>,
-): Promise<void> {
-  const given = ['FlexibleTimeWindow', 'GroupName', 'Name', 'ScheduleExpression', 'Target', 'State'];
-  const kept = Object.entries(schedule).filter(([name]) => given.includes(name));
-  const input = JSON.stringify({ ...Object.fromEntries(kept), ...change });
-  await aws('scheduler', 'update-schedule', '--cli-input-json', input);
 }
 
 /** `aws …` where the programs are that the suite brings. */

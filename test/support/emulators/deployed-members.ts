@@ -14,13 +14,13 @@ import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { aboutAws, changeSchedule, schedulesOf } from '../alarms/watched-network.ts';
 import { branch } from '../chain/toy-network.ts';
 import { toyChain } from '../chain/writer.ts';
 import { soon } from '../processes.ts';
 import { deployedApp, type Ended, execute } from './deployed-app.ts';
 import { COMMON } from './deployed-network.ts';
 import { ACCOUNT, REGION, startMinistack } from './ministack.ts';
+import { changeSchedule, listSchedules } from './scheduler.ts';
 import { withholdGrant } from './withhold-grant.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -83,10 +83,11 @@ export async function deployMembers(python: string) {
     },
     /** Of the schedule that starts deliveries, and of no other. */
     setHourly: async (State: 'ENABLED' | 'DISABLED', ScheduleExpression = 'rate(1 hour)'): Promise<void> => {
-      const aws = aboutAws(ministack);
-      const hourly = (await schedulesOf(aws)).find(({ Target }) => Target.Arn === arn(getDeliveryMachineName(NETWORK)));
+      const hourly = (await listSchedules(ministack)).find(
+        ({ Target }) => Target.Arn === arn(getDeliveryMachineName(NETWORK)),
+      );
       if (hourly === undefined) throw new Error('nothing starts deliveries');
-      await changeSchedule(aws, hourly, { State, ScheduleExpression });
+      await changeSchedule(ministack, hourly, { State, ScheduleExpression });
     },
     /** Takes one grant from the role of a step; resolves to what gives it back. */
     withhold: (role: string, action: string) => withholdGrant(iam, role, action),
