@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { types } from 'node:util';
+import { getErrorCode } from '../core/errors.ts';
 import { formatBytes } from '../core/format-bytes.ts';
 import { VaultUnavailable } from '../core/vault.ts';
 
@@ -19,10 +20,7 @@ const remedies: Readonly<Record<string, string>> = {
   ENOENT: 'Find out who removes files from the vault during a run.',
 };
 
-export const getErrorCode = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
-
-export const hasDiskFullCode = (error: unknown): boolean =>
-  typeof error === 'object' && error !== null && DISK_FULL_CODES.includes(getErrorCode(error) ?? '');
+export const hasDiskFullCode = (error: unknown): boolean => DISK_FULL_CODES.includes(getErrorCode(error) ?? '');
 
 /** Turns file system errors into `VaultUnavailable`. For a full disk, the message gives the free space at `path`. */
 export async function translateDiskErrors<T>(path: string, operation: Promise<T>): Promise<T> {

@@ -1,3 +1,4 @@
+import type * as z from 'zod';
 import type { FactQuery, Facts } from '../core/sets/facts.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import type { DumpedRow } from '../io/postgres/dumped-rows.ts';
@@ -9,6 +10,8 @@ export interface LedgerCommand<Node, Ports extends LedgerCommandPorts = LedgerCo
   readonly name: string;
   /** One line for `--help`. */
   readonly summary: string;
+  /** The schema of the `data` in its result. */
+  readonly schema: z.ZodType;
   /** In addition to `--node`. */
   readonly options?: readonly LedgerCommandOption[];
   run(node: Node, ports: Ports): Promise<LedgerCommandResult>;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
 import { processes, soon } from '../support/processes.ts';
 
 /** The seconds have our process id in them: other runs on this machine start the same programs. */
@@ -15,7 +15,7 @@ test('a program’s status and its complaints are passed on', async () => {
   const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], {
     PATH: '/usr/bin:/bin',
   });
-  expect(await ended).toEqual({ status: 7, signal: null, said: 'complaint' });
+  expect(await ended).toEqual({ status: 7, signal: null, stderr: 'complaint' });
 });
 
 test('a program is asked to end, and has the time to put its data in order', async () => {
@@ -24,12 +24,12 @@ test('a program is asked to end, and has the time to put its data in order', asy
   const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
   await soon(sleeps(seconds), 'the program');
   await Promise.all([program.stop(), program.stop()]);
-  expect(await program.ended).toMatchObject({ status: 3, said: 'in order' });
+  expect(await program.ended).toMatchObject({ status: 3, stderr: 'in order' });
 });
 
 test('a program ends with us, even if we are killed', async () => {
   const seconds = `4711.${process.pid}`;
-  const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/supervised-program.ts')}';
+  const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/process/supervised-program.ts')}';
     startSupervisedProgram(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });
     setInterval(() => {}, 1000);`;
   const us = spawn(process.execPath, ['--input-type=module', '-e', script]);

@@ -40,9 +40,9 @@ describe('a vault on the node’s own host', () => {
 describe('doctor’s look at Scan', () => {
   const findings = (scan: string | undefined) => {
     const node = { name: 'validator-1', protocol: 'splice', ...(scan === undefined ? {} : { scan }) };
-    const shell = { signal: AbortSignal.any([]) };
-    const loaded = { path: (name: string) => join(import.meta.dirname, 'nowhere', name) };
-    const context = { nodes: [{ node }], vault: new MemoryVault(), shell, loaded } as unknown as CheckContext;
+    const signal = AbortSignal.any([]);
+    const path = (name: string) => join(import.meta.dirname, 'nowhere', name);
+    const context = { nodes: [{ node }], vault: new MemoryVault(), signal, path } as unknown as CheckContext;
     return ledgerChecks.find(({ id }) => id === 'scan')?.run(context) ?? [];
   };
 
@@ -78,7 +78,7 @@ describe('a database on a volume is warned of', () => {
     const prepared = { ...nodeAt('192.0.2.8'), node } as unknown as PreparedNode;
     return nodeWarnings(loaded({ vault: { folder: '/tmp' }, nodes: [node, ...others] }), prepared, []);
   };
-  const noCopy = expect.stringMatching(/^of participant the vault has no data/);
+  const noCopy = expect.stringMatching(/^the vault has no data of participant/);
 
   test('because the vault has no copy of it', async () => {
     expect(await warned(nodeOn('node-2', 'data-2'))).toEqual([noCopy]);

@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import { createGuardedHttp } from '../../../io/http.ts';
 import { createJsonRpcClient } from '../../../io/json-rpc.ts';
-import { type SupervisedProgram, startSupervisedProgram } from '../../../io/supervised-program.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '../../../io/process/supervised-program.ts';
 
 /** A node of the demo's chain did not start, or a call to it failed. */
 export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: string, options?: ErrorOptions) => [
@@ -22,7 +22,7 @@ export function findAnvil(from: string): string | undefined {
     const owner = createRequire(from).resolve(`${ANVIL_PACKAGE}/package.json`);
     return createRequire(owner).resolve(`${ANVIL_PACKAGE}-${process.platform}-${arch}/bin/anvil`);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND') return undefined;
+    if (getErrorCode(error) === 'MODULE_NOT_FOUND') return undefined;
     throw error;
   }
 }

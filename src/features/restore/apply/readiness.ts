@@ -1,7 +1,9 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
+import type { ByteFilter } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
+import type { Vault } from '../../../core/vault.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../io/postgres/errors.ts';
 import { openDump } from '../../../io/postgres/restore.ts';
@@ -13,24 +15,29 @@ import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import type { ApplyOptions } from './apply.ts';
 import { NotReadyToRestore } from './errors.ts';
 import type { Place } from './target.ts';
 
 /** A database that will be restored. */
 export interface Wanted {
-  readonly place: Place;
+  readonly destination: Place;
   /** The name under which it will be restored. */
   readonly beside: string;
-  /** Of its capture. */
+  /** The end receipt of the database's capture. */
   readonly receipt: Pick<EndReceipt, 'notes' | 'versions'> | undefined;
 }
 
 /** The databases of a set that are still to be restored. */
 export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: VerifiedSet): Wanted[] =>
-  [...states].flatMap(([place, state]) =>
+  [...states].flatMap(([destination, state]) =>
     state.next === 'restore'
-      ? [{ place, beside: state.names.beside, receipt: proof.receipts.get(place.component.component)?.end?.value }]
+      ? [
+          {
+            destination,
+            beside: state.names.beside,
+            receipt: proof.receipts.get(destination.component.component)?.end?.value,
+          },
+        ]
       : [],
   );
 
@@ -38,18 +45,21 @@ export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proo
 export interface Readiness {
   /** What would differ from the captured database; undefined if there is no identity to open the dump. */
   readonly leftOut: readonly LeftOut[] | undefined;
-  /** Disk space that it needs at most. */
+  /** The most disk space that the restore needs. */
   readonly bytes: number;
   /** Why the restore could fail, although nothing is known to be missing. */
   readonly doubts: readonly LeftOut[];
 }
 
 interface Found extends Readiness {
-  /** What must be done before. */
+  /** What must be fixed before the restore. */
   readonly missing: readonly LeftOut[];
 }
 
-type ReadinessOptions = Pick<ApplyOptions, 'vault' | 'decrypt'>;
+interface ReadinessOptions {
+  readonly vault: Vault;
+  readonly decrypt?: ByteFilter;
+}
 
 /**
  * Resolves to the readiness of each component. Rejects with `NotReadyToRestore` if something is missing that a restore of
@@ -61,7 +71,7 @@ export async function refuseUnready(
 ): Promise<ReadonlyMap<string, Readiness>> {
   const found = new Map<string, Readiness>();
   for (const wanted of all) {
-    const { component } = wanted.place.component;
+    const { component } = wanted.destination.component;
     const { missing, ...readiness } = await readinessOf(wanted, all, options);
     if (missing.length > 0) throw new NotReadyToRestore(component, missing);
     found.set(component, readiness);
@@ -70,13 +80,13 @@ export async function refuseUnready(
 }
 
 async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: ReadinessOptions): Promise<Found> {
-  const { place, beside, receipt } = wanted;
-  const { component, target, server } = place;
+  const { destination, beside, receipt } = wanted;
+  const { component, target, server } = destination;
   const { artifact } = component;
   const facts = await server.queryFacts();
   const room = await roomFor(wanted, all);
   const bytes = await bytesOf(wanted);
-  const missing = [...findMissingPermissions(facts), ...(await loginMissing(place, beside)), ...room.missing];
+  const missing = [...findMissingPermissions(facts), ...(await loginMissing(destination, beside)), ...room.missing];
   const doubts = [...versionDoubts(receipt?.versions['server'], facts), ...room.doubts];
   try {
     const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
@@ -92,7 +102,7 @@ async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: Read
   }
 }
 
-/** `pg_hba.conf` can name databases. The server checks it before it looks whether the database exists. */
+/** Tries to log in to the staging database. The server applies `pg_hba.conf` before it checks that a database exists. */
 async function loginMissing({ source, tools }: Place, database: string): Promise<LeftOut[]> {
   const connection = { ...parseConnection(source), database };
   try {
@@ -108,7 +118,7 @@ async function loginMissing({ source, tools }: Place, database: string): Promise
   }
 }
 
-/** An older server refuses what it does not know yet, and rows may need that. */
+/** Warns if the server is older than the captured one: it rejects newer features, which the data may need. */
 export function versionDoubts(captured: string | undefined, { version }: Pick<ServerFacts, 'version'>): LeftOut[] {
   const major = captured === undefined ? version : parseMajorVersion(captured);
   if (major <= version) return [];
@@ -116,29 +126,29 @@ export function versionDoubts(captured: string | undefined, { version }: Pick<Se
   return [{ what: `PostgreSQL ${major}`, why, make: `-- restore into a server of version ${major}` }];
 }
 
-/** Databases on one server share its disk, so this is found out for the first of them. */
+/** Checks the server's free space. Its databases share the disk, so only the first of them gets the result. */
 export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
-  const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
-  const room = ours[0] === wanted ? await wanted.place.server.queryFreeSpace() : undefined;
+  const ours = all.filter(({ destination }) => destination.target.server === wanted.destination.target.server);
+  const room = ours[0] === wanted ? await wanted.destination.server.queryFreeSpace() : undefined;
   if (room === undefined) return { missing: [], doubts: [] };
   let least = 0;
   let usual = 0;
   for (const one of ours) {
     const bytes = await bytesOf(one);
     // A database can have had free space in its files. A dump has two digits for each byte of binary data.
-    least += Math.min(bytes, one.place.component.artifact.plain.size / 2);
+    least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
     usual += bytes;
   }
   if (room >= usual) return { missing: [], doubts: [] };
-  const names = ours.map(({ place }) => place.component.component).join(' and ');
+  const names = ours.map(({ destination }) => destination.component.component).join(' and ');
   const needs = room < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
   const why = `the server's disk has ${formatBytes(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
-  const lack = [{ what: 'room on the disk', why, make: '-- free some space, or give the server a larger disk' }];
+  const lack = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
   return room < least ? { missing: lack, doubts: [] } : { missing: [], doubts: lack };
 }
 
 /** Disk space of the captured database. Older receipts do not have it. */
-async function bytesOf({ place: { component, target, server }, receipt }: Wanted): Promise<number> {
+async function bytesOf({ destination: { component, target, server }, receipt }: Wanted): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);
   return (await server.querySize(target.database)) ?? component.artifact.plain.size / 2;

@@ -1,14 +1,15 @@
 import { stat } from 'node:fs/promises';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
+import { startProgram } from '../../process/program.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { startProgram } from '../program.ts';
 import { createArchiveReader } from './archive.ts';
 import { assertNotConverted } from './converted.ts';
 import { readDecompressedFile } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
 import { createClusterDumpReader } from './plain-dump.ts';
-import { type DumpReading, runDumpReader } from './reader.ts';
+import { runDumpReader } from './reader.ts';
+import { type DumpReading } from './reading.ts';
 import { createTarDumpReader } from './tar-dump.ts';
 
 export interface DumpFileOptions {

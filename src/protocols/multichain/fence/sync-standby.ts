@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts'; import { SyncStandbyJson } from './json.ts';
 import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
@@ -23,7 +24,7 @@ export interface StandbyPair {
 }
 
 export const syncStandby: LedgerCommand<MultiChainNode> = {
-  name: 'sync-standby',
+  name: 'sync-standby', schema: SyncStandbyJson,
   summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
@@ -60,7 +61,7 @@ async function syncStandbyWallet(
   const copied = { keys, others, subscriptions: known.length };
   const data = { node: node.name, addresses: all, copied, blocks, warnings };
   const text = [
-    `${standby} has all ${all} addresses of ${node.name}. Copied now: ${keys} keys, ${others} other addresses, ${known.length} subscriptions.`,
+    `${standby} has all ${all} addresses of ${node.name}. Copied now: ${formatCount(keys, 'key')}, ${formatCount(others, 'other address', 'other addresses')}, ${formatCount(known.length, 'subscription')}.`,
     `${describeComparison(standby, node.name, level)}.`,
   ];
   if (unknown.length === 0) return { code: 'IN_SYNC', nouns: data, text };

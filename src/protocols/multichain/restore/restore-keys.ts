@@ -1,3 +1,4 @@
+import { formatCount } from '../../../core/format-count.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
@@ -32,7 +33,13 @@ export async function restoreKeys(
   return {
     keys: `${keys} imported, ${set.keys.length - keys} already there`,
     watchOnly: `${others} imported, ${set.watchOnly.length + set.scripts.length - others} already there`,
-    ...(size > known && { others: `${size - known} other addresses of this node stay as they are` }),
+    ...(size > known && {
+      others: formatCount(
+        size - known,
+        'other address of this node stays as it is',
+        'other addresses of this node stay as they are',
+      ),
+    }),
     subscriptions: `${added.length} added`,
     ...(unknown.length > 0 && { missing: describeUnknownSubscriptions(unknown) }),
     ...(unavailable.length > 0 && {
@@ -78,7 +85,7 @@ async function compareBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: 
   const when = `at the capture (block ${lastBlock.height})`;
   return differing.length === 0
     ? `of all ${addresses.length} addresses as ${when}`
-    : `of ${differing.length} addresses other than ${when}, such as ${differing[0]}`;
+    : `of ${formatCount(differing.length, 'address', 'addresses')} other than ${when}, such as ${differing[0]}`;
 }
 
 const formatAmounts = (balance: Balance = []): string =>

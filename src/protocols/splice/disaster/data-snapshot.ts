@@ -1,5 +1,5 @@
-import type { Instant } from '../../../core/names.ts';
-import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
+import { toInstant } from '../../../core/names.ts';
+import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts'; import { DataSnapshotJson } from './json.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
 import { getValidatorApi } from './api.ts';
@@ -13,7 +13,7 @@ import { describeStateTime, getSnapshotName, type Health, type SnapshotRecord } 
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
  */
 export const dataSnapshot: LedgerCommand<SpliceNode> = {
-  name: 'data-snapshot',
+  name: 'data-snapshot', schema: DataSnapshotJson,
   summary:
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [
@@ -30,7 +30,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     const migrationId = parseMigrationId(options['migrationId']);
     const health = await checkParticipantHealth(confirmed, ports);
     if (health.status === 'behind') ports.warn(health.seen);
-    const takenAt = now().toISOString() as Instant;
+    const takenAt = toInstant(now());
     const name = getSnapshotName({ node: node.name, takenAt });
     const registered = node.participant ?? findParticipantId(await ports.newestSet());
     const api = getValidatorApi(node, ports);

@@ -1,12 +1,13 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { formatCount } from '../../../core/format-count.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
 import type {
   LedgerCommand,
   LedgerCommandOptions,
   LedgerCommandPorts,
   LedgerCommandResult,
-} from '../../ledger-command.ts';
+} from '../../ledger-command.ts'; import { RollForwardJson } from './json.ts';
 import { systemRetryTiming } from '../../retry.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -17,7 +18,7 @@ import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts
 
 /** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
 export const rollForward: LedgerCommand<SpliceNode> = {
-  name: 'roll-forward',
+  name: 'roll-forward', schema: RollForwardJson,
   summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
   options: [
     { flags: '--successor <id>', about: 'the new physical synchronizer, if the Scan in the config does not name it' },
@@ -199,7 +200,7 @@ async function watchParticipantEvents(
 ): Promise<CaughtUp> {
   const before = await queryActiveSynchronizer(ports, successor);
   if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
-  ports.note(`watching the participant for ${seconds} seconds`);
+  ports.note(`watching the participant for ${formatCount(seconds, 'second')}`);
   await systemRetryTiming.pause(seconds, ports.signal);
   const after = await queryActiveSynchronizer(ports, successor);
   return 'unknown' in after
@@ -212,7 +213,7 @@ function compareEventSamples(before: ActiveSynchronizer, after: ActiveSynchroniz
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
   const last = `the newest event is of ${newest.toISOString()}`;
   return isStill
-    ? { state: 'yes', message: `yes: nothing came for ${seconds} seconds, and ${last}`, now, newest }
+    ? { state: 'yes', message: `yes: nothing came for ${formatCount(seconds, 'second')}, and ${last}`, now, newest }
     : { state: 'no', message: `no: events still come, and ${last}`, now, newest };
 }
 

@@ -1,0 +1,72 @@
+import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { getLogPath, listLogFiles } from '../../src/features/lightning/log/files.ts';
+import { FAST_PRAGMAS, rebuildDatabase } from '../../src/features/lightning/log/rebuild.ts';
+import { encodeRecord, RECORD } from '../../src/features/lightning/log/record.ts';
+import type { Write } from '../../src/features/lightning/ports.ts';
+import { arePragmas, packStatements } from '../../src/features/lightning/statements.ts';
+import { RECORDINGS, recordedWrites } from '../../test/features/lightning/log/recordings.ts';
+import type { BenchResult } from '../result.ts';
+import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';
+
+/** An odd count, so that the median is a measured value. */
+const ROUNDS = 7;
+const MIN_RATIO = 0.8;
+
+/**
+ * Measures the statements per second of rebuilding a real node's database from its log, with checks, against plain
+ * SQLite with the same settings. Needs the recorded fixtures.
+ */
+export async function run(): Promise<BenchResult> {
+  if (RECORDINGS === undefined) throw new Error('set LEDGERHOLD_FIXTURES to the folder of the recordings');
+  const writes = recordedWrites('c-A');
+  const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-rebuild-'));
+  try {
+    const log = join(folder, 'log');
+    mkdirSync(log);
+    writeFileSync(getLogPath(log, 1), Buffer.concat(writes.map(encodeWrite)));
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'bare'], (kind, round) => {
+      const to = join(folder, `${kind}-${round}`);
+      return measureSeconds(() =>
+        kind === 'ours'
+          ? rebuildDatabase({ folder: log, files: listLogFiles(log), to })
+          : replayWithBareSqlite(to, writes),
+      );
+    });
+    const statements = writes.reduce((sum, each) => sum + each.statements.length, 0);
+    const ours = statements / computeMedian(seconds.ours);
+    const other = statements / computeMedian(seconds.bare);
+    return {
+      name: 'lightning-rebuild',
+      unit: 'statements/s',
+      ours,
+      ratio: ours / other,
+      peer: { name: 'node:sqlite alone', value: other },
+      limit: { name: `${MIN_RATIO} × node:sqlite alone`, value: MIN_RATIO * other },
+    };
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+function encodeWrite({ version, statements }: Write): Buffer {
+  const packed = packStatements(statements);
+  return encodeRecord(arePragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed).bytes;
+}
+
+function replayWithBareSqlite(file: string, writes: readonly Write[]): void {
+  const database = new DatabaseSync(file, { enableDoubleQuotedStringLiterals: true });
+  database.exec(FAST_PRAGMAS);
+  for (const { statements } of writes) {
+    const isTransaction = !statements[0]?.startsWith('PRAGMA');
+    if (isTransaction) database.exec('BEGIN');
+    for (const statement of statements) database.exec(statement);
+    if (isTransaction) database.exec('COMMIT');
+  }
+  database.close();
+  const fd = openSync(file, 'r');
+  fsyncSync(fd);
+  closeSync(fd);
+}

@@ -1,0 +1,77 @@
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Fence } from '../../src/core/names.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { storeArtifact } from '../../src/vault/artifact.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { newKeys, toyProtocol, toyRun, toySteps } from '../../test/support/sets/toy-sets.ts';
+import type { BenchResult } from '../result.ts';
+
+const MEGABYTES = 512;
+const ROUNDS = 3;
+
+/** How fast `verify` reads, against `sha256sum` of the same file. */
+export async function run(): Promise<BenchResult> {
+  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-bytes-'));
+  try {
+    const vault = createFolderVault(folder);
+    const keys = newKeys();
+    const { key } = await sealLargeSet(vault, keys);
+    const ours: number[] = [];
+    const peer: number[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      peer.push(await measureMegabyteRate(async () => void execFileSync('sha256sum', [join(folder, key)])));
+      ours.push(await measureMegabyteRate(() => assertVaultValid(vault, keys.publicKey)));
+    }
+    const best = { ours: Math.max(...ours), peer: Math.max(...peer) };
+    return {
+      name: 'verify-bytes',
+      unit: 'MB/s',
+      ours: best.ours,
+      peer: { name: 'sha256sum', value: best.peer },
+      ratio: best.ours / best.peer,
+      limit: { name: '0.8 × sha256sum', value: 0.8 * best.peer },
+    };
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+async function sealLargeSet(vault: ReturnType<typeof createFolderVault>, keys: ReturnType<typeof newKeys>) {
+  const steps = toySteps({ vault, keys }, toyRun('large'));
+  await steps.claim();
+  const options = { content: 'toy', compress: 'none', encryption: noEncryption, context: {} } as const;
+  const artifact = await storeArtifact(vault, 'sets/toy-1/runs/large/1/large.bin', generateRandomBlocks(), options);
+  const { captures } = steps.ports;
+  const { finish } = captures;
+  Object.assign(captures, {
+    finish: async (handle: string) => ({
+      ...(await finish(handle)),
+      ...(handle.includes('"ledger"') && { artifacts: [artifact] }),
+    }),
+  });
+  await steps.capture(1);
+  await steps.seal(Fence.parse(1));
+  return artifact;
+}
+
+async function* generateRandomBlocks(): AsyncIterable<Uint8Array> {
+  const block = randomBytes(1024 * 1024);
+  for (let n = 0; n < MEGABYTES; n++) yield block;
+}
+
+async function assertVaultValid(vault: ReturnType<typeof createFolderVault>, publicKey: string): Promise<void> {
+  const protocolNamed = () => toyProtocol;
+  const { status } = await verifyVault({ vault, publicKeys: [publicKey], protocolNamed, depth: 'bytes' });
+  if (status !== 'proven') throw new Error(`${status}, not proven`);
+}
+
+async function measureMegabyteRate(work: () => Promise<void>): Promise<number> {
+  const started = performance.now();
+  await work();
+  return (MEGABYTES * 1.048576) / ((performance.now() - started) / 1000);
+}

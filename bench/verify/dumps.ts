@@ -1,0 +1,84 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseConnection } from '../../src/io/postgres/connection.ts';
+import { readDumpFile } from '../../src/io/postgres/dumps/dump-file.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../src/io/postgres/sessions/session.ts';
+import { canton } from '../../src/protocols/canton/canton.ts';
+import type { BenchResult } from '../result.ts';
+import { computeMedian, measureInterleaved } from '../support/rounds.ts';
+
+const ROUNDS = 5;
+const CHUNK_BYTES = 1 << 20;
+
+/** Random bytes by SQL: ledgers store signatures, hashes and encrypted views, which do not compress. */
+const buildRandomBytesSql = (hashes: number): string =>
+  Array.from({ length: hashes }, (_, n) => `sha512(('${n}-' || i)::bytea)`).join(' || ');
+
+/**
+ * The tables exceed 200 MB compressed, or the startup of `pg_restore` would dominate. One row in twenty is in the table
+ * that holds the position. Those rows match real participants' in size and compressibility, and all must be
+ * decompressed.
+ */
+const TABLES = [
+  `CREATE TABLE common_sequenced_events AS SELECT 1 AS physical_synchronizer_idx,
+     ${buildRandomBytesSql(9)} || repeat('sequencer::1220', 30)::bytea AS sequenced_event, i::bigint AS ts
+     FROM generate_series(1, 10000) i`,
+  `CREATE TABLE payloads AS SELECT i AS id, ${buildRandomBytesSql(16)} AS bytes FROM generate_series(1, 190000) i`,
+];
+
+/** Times how `verify --dumps` reads a participant's dump, against `pg_restore -l` plus one read of the file. */
+export async function run(): Promise<BenchResult> {
+  const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
+  const server = await startThrowawayPostgres();
+  try {
+    const file = join(folder, 'participant.dump');
+    await createDump(server, file);
+    const pgRestore = (...options: string[]) => execFileSync(join(server.tools, 'pg_restore'), [...options, file]);
+    const work = {
+      ours: () => readDumpFile(file, { ...canton.positions, environment: process.env, signal: AbortSignal.any([]) }),
+      peer: async () => {
+        pgRestore('-l');
+        await readFileToEnd(file);
+      },
+      limit: async () => void pgRestore('-f', '/dev/null'),
+    };
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer', 'limit'] as const, async (kind) => {
+      const started = performance.now();
+      await work[kind]();
+      return (performance.now() - started) / 1000;
+    });
+    const ours = computeMedian(seconds.ours);
+    const peer = computeMedian(seconds.peer);
+    const limit = computeMedian(seconds.limit);
+    return {
+      name: 'verify-dumps',
+      unit: 's',
+      ours,
+      ratio: ours / peer,
+      peer: { name: 'pg_restore -l, and a read of the file', value: peer },
+      limit: { name: 'pg_restore of all rows to nowhere', value: limit },
+    };
+  } finally {
+    await server.stop();
+    rmSync(folder, { recursive: true });
+  }
+}
+
+async function createDump(server: ThrowawayPostgres, file: string): Promise<void> {
+  const url = server.url('postgres');
+  const session = await openSession(parseConnection({ url }), { environment: process.env });
+  for (const table of TABLES) await session.run(table);
+  await session.close();
+  execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '-Z1', '-f', file, url]);
+}
+
+async function readFileToEnd(path: string): Promise<void> {
+  const file = await open(path);
+  const chunk = Buffer.alloc(CHUNK_BYTES);
+  while ((await file.read(chunk, 0, CHUNK_BYTES, null)).bytesRead > 0);
+  await file.close();
+}

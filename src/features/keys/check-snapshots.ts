@@ -1,0 +1,109 @@
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import type { SetNode } from '../../config/nodes.ts';
+import type { Config } from '../../config/schema.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { formatSetId } from '../../core/names.ts';
+import { hasSnapshotTags, type RdsTarget } from '../../core/restore/rds.ts';
+import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
+import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { isReference } from '../../core/snapshots/janitor.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readSnapshotCopy } from '../../vault/copies/usable-copy.ts';
+import type { StoredManifest } from '../../vault/manifests.ts';
+import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
+import { snapshotSources } from '../backup/snapshot-sources.ts';
+import type { Context } from '../shared/context.ts';
+import { createVolumeVerifier } from '../verify/volume-snapshots.ts';
+import type { Blocker } from './blocker.ts';
+
+const listSnapshotArtifacts = ({ value }: StoredManifest) =>
+  value.components.flatMap(({ component, artifacts }) =>
+    artifacts.filter(isReference).map((artifact) => ({ component, artifact })),
+  );
+
+/** Checks that RDS still has each snapshot of a set: the vault has only references to them. */
+export async function checkRdsSnapshots(vault: Vault, node: SetNode, set: StoredManifest): Promise<Blocker[]> {
+  const sources = new Map(snapshotSources(node).map(({ component, id }) => [component, id]));
+  const again = `Run \`ledgerhold rotation begin --node ${set.value.node} --key NEW_KEY\`.`;
+  const blockers: Blocker[] = [];
+  for (const { component, artifact } of listSnapshotArtifacts(set)) {
+    const about = `the snapshot of ${component} in ${formatSetId(set.value.node, set.value.seq)}`;
+    try {
+      const snapshot = await readSnapshotReference(vault, artifact);
+      // The keys are read from the config's database, but the deployed workflow may still capture an earlier one.
+      const named = sources.get(component);
+      if (named !== undefined && named !== snapshot.source) {
+        const what = `${about} is of ${snapshot.source}, but the config names ${named}`;
+        blockers.push({ kind: 'violation', what, remedy: `Deploy the config with \`cdk deploy --all\`. ${again}` });
+        continue;
+      }
+      const problem = await findSnapshotProblem({ kind: 'rds', beside: snapshot.source, snapshot });
+      if (problem !== undefined) blockers.push({ kind: 'violation', what: `${about} ${problem}`, remedy: again });
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      blockers.push({
+        kind: error.kind,
+        what: `${about} was not found: ${error.message}`,
+        remedy: error.remedy,
+      });
+    }
+  }
+  return blockers;
+}
+
+async function findSnapshotProblem(target: RdsTarget): Promise<string | undefined> {
+  const { arn, id } = target.snapshot;
+  const { openSnapshotCopies } = await import('../../aws/snapshots/open.ts');
+  const found = await openSnapshotCopies(arn.split(':')[3]).snapshot(target);
+  if (found === undefined) return `is gone: RDS has no ${id}`;
+  if (found.status !== 'available') return `cannot be restored: ${id} is ${found.status}`;
+  return hasSnapshotTags(target, found.tags) ? undefined : `is another one now: the tags of ${id} have changed`;
+}
+
+/** Finds snapshots without a complete copy for the second vault. */
+export async function checkSnapshotCopies(second: Vault, set: StoredManifest, config: Config): Promise<Blocker[]> {
+  const blockers: Blocker[] = [];
+  for (const { component } of listSnapshotArtifacts(set)) {
+    if ((await readSnapshotCopy(second, set, component)) !== undefined) continue;
+    const about = `the snapshot of ${component}`;
+    blockers.push(
+      isSecondVaultCopiedOnAws(config)
+        ? {
+            kind: 'external',
+            what: `${about} is not copied yet to the account of ${second.url}`,
+            remedy: 'Copies of large databases take hours. Then run `ledgerhold rotation status`.',
+          }
+        : {
+            kind: 'external',
+            what: `${about} has no copy for ${second.url}, and nothing makes one`,
+            remedy:
+              'Only a `secondVault` that is deployed on AWS gets snapshots. If the one in RDS is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
+          },
+    );
+  }
+  return blockers;
+}
+
+/** Checks that each volume snapshot of a set still exists: the vault has only their names. */
+export async function checkVolumeSnapshots(ctx: Context, { value }: StoredManifest): Promise<Blocker[]> {
+  return (await createVolumeVerifier(ctx)(value)).map(({ level, text: what }) =>
+    level === 'violation'
+      ? { kind: 'violation', what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
+      : { kind: 'unknown', what, remedy: 'Run `ledgerhold rotation status` where the storage can be reached.' },
+  );
+}
+
+/** Finds keys that are only in a volume snapshot, which is never copied for the second vault. */
+export const checkVolumeCopies = (second: Vault, { value }: StoredManifest): Blocker[] =>
+  value.components
+    .filter(
+      ({ component }) =>
+        getVolumeSnapshotId(value, component) !== undefined &&
+        getSetKeyFingerprints(value.facts, component) !== undefined,
+    )
+    .map(({ component }) => ({
+      kind: 'external',
+      what: `the volume snapshot with the keys of ${component} has no copy for ${second.url}, and nothing makes one`,
+      remedy:
+        'Only dumps are copied. If the snapshot is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
+    }));

@@ -1,0 +1,79 @@
+import type { SetNode } from '../../config/nodes.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { KeysByComponent } from '../../core/rotation/compare.ts';
+import type { NodeKeys } from '../../core/rotation/node-keys.ts';
+import type { PostgresSource } from '../../io/postgres/connection.ts';
+import { KEY_QUERIES, readNodeKeys } from '../../protocols/canton/keys.ts';
+import { snapshotSources } from '../backup/snapshot-sources.ts';
+import { type ConfiguredPart, configuredParts, withSnapshot } from '../restore/plan/parts.ts';
+import { reachInRds } from '../restore/plan/rds.ts';
+import type { Context } from '../shared/context.ts';
+import { prepareNode } from '../shared/nodes.ts';
+
+/** A component in RDS whose keys cannot be read from here. */
+export interface UnreadableComponent {
+  readonly component: string;
+  readonly why: string;
+  readonly remedy: string;
+}
+
+export interface CurrentKeys {
+  readonly keys: KeysByComponent;
+  /** Components in RDS. Their keys are backed up only in snapshots, so no manifest lists them. */
+  readonly inRds: readonly string[];
+  readonly unread: readonly UnreadableComponent[];
+}
+
+/** Databases with these roles have no keys of Canton. */
+const KEYLESS_ROLES = ['app', 'validator-app'];
+
+/** Reads the names of a node's private keys from its databases. Rejects if one outside RDS cannot be read. */
+export async function readCurrentKeys(ctx: Context, node: SetNode): Promise<CurrentKeys> {
+  const read = async (source: PostgresSource) =>
+    readNodeKeys(await withSnapshot(source, ctx.childEnv, (query) => query(KEY_QUERIES)));
+  const keys = new Map<string, NodeKeys>();
+  for (const [component, source] of (await prepareNode(ctx, node)).databases) {
+    const found = await read(source);
+    if (found !== undefined) keys.set(component, found);
+  }
+  const parts = listRdsParts(ctx, node);
+  const unread: UnreadableComponent[] = [];
+  for (const part of parts) {
+    const found = await readRdsKeys(ctx, part, read);
+    if ('why' in found) unread.push(found);
+    else keys.set(part.component, found);
+  }
+  return { keys, inRds: parts.map(({ component }) => component), unread };
+}
+
+function listRdsParts(ctx: Context, node: SetNode): ConfiguredPart[] {
+  const inRds = snapshotSources(node).map(({ component }) => component);
+  const parts = configuredParts(ctx).filter((part) => part.node === node.name && inRds.includes(part.component));
+  return parts.filter(({ role }) => !KEYLESS_ROLES.includes(role));
+}
+
+async function readRdsKeys(
+  ctx: Context,
+  part: ConfiguredPart,
+  read: (source: PostgresSource) => Promise<NodeKeys | undefined>,
+): Promise<NodeKeys | UnreadableComponent> {
+  const { component, config } = part;
+  const remedy =
+    config.components[component]?.positions === undefined
+      ? `Write \`positions\` for ${component} into the config: the address with which this machine can read its database.`
+      : `Correct the name of ${component} in the config, or start its database in RDS.`;
+  try {
+    const reached = await reachInRds(ctx, part, undefined);
+    if (typeof reached === 'string') return { component, why: reached, remedy };
+    const keys = await read(reached.source);
+    if (keys !== undefined) return keys;
+    return {
+      component,
+      why: `the database in \`positions\` of ${part.id} is not that of a Canton node`,
+      remedy: 'Correct the database in its URL.',
+    };
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { component, why: `${part.id} cannot be read: ${error.message}`, remedy: error.remedy };
+  }
+}

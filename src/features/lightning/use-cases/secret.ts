@@ -1,0 +1,60 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { deriveNodeId, detectSecretFormat } from '../../../protocols/lightning/secret.ts';
+import type { LightningdOption } from '../plugin/lightningd-config.ts';
+
+export type SecretStatus =
+  | { readonly kind: 'matches' }
+  | { readonly kind: 'missing' }
+  /** lightningd would exit with this secret. */
+  | { readonly kind: 'wrong'; readonly why: string }
+  | { readonly kind: 'unchecked'; readonly why: string };
+
+/** Compares the `hsm_secret` in the folder of lightningd's network with the node that a database belongs to. */
+export function compareSecret(
+  { folder, options }: { readonly folder: string; readonly options: readonly LightningdOption[] },
+  nodeId: string | undefined,
+): SecretStatus {
+  const file = join(folder, 'hsm_secret');
+  if (options.some(({ name, value }) => name === 'subdaemon' && value.startsWith('hsmd:')))
+    return { kind: 'unchecked', why: 'another signer has the node’s secret' };
+  if (!existsSync(file)) return { kind: 'missing' };
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(file);
+  } catch (error) {
+    return { kind: 'wrong', why: `${file} cannot be read: ${getErrorMessage(error)}` };
+  }
+  if (detectSecretFormat(bytes) === undefined)
+    return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
+  if (nodeId === undefined) return { kind: 'unchecked', why: `it is not known which node ${file} must belong to` };
+  const found = deriveNodeId(bytes);
+  if (found === undefined)
+    return {
+      kind: 'unchecked',
+      why: `${file} needs its passphrase, so only lightningd can compare it with the database`,
+    };
+  if (found === nodeId) return { kind: 'matches' };
+  return { kind: 'wrong', why: `${file} is the secret of the node ${found}, not of ${nodeId}` };
+}
+
+/** The command that writes a component of the newest set into `folder`. It needs no config: a new machine has none. */
+export const formatRestoreCommand = (component: string, folder: string, name: string): string =>
+  `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
+
+/** The instruction for getting the node's own secret into the folder. Undefined if it is there already. */
+export function formatSecretStep(secret: SecretStatus, folder: string): string | undefined {
+  const restore = `\`${formatRestoreCommand('hsm-secret', folder, 'hsm_secret')}\``;
+  switch (secret.kind) {
+    case 'matches':
+      return undefined;
+    case 'missing':
+      return `${join(folder, 'hsm_secret')} is missing, and lightningd would make a new one. Get the node’s own: ${restore}`;
+    case 'wrong':
+      return `${secret.why}. Move it to another folder, and keep it. Then get the node’s own: ${restore}`;
+    case 'unchecked':
+      return `See that lightningd has the node’s own secret: ${secret.why}. To get it: ${restore}`;
+  }
+}

@@ -1,0 +1,99 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ChainRecord } from '../../../core/chain/chain.ts';
+import { formatCount } from '../../../core/format-count.ts';
+import { formatSetId, Instant } from '../../../core/names.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { Client } from '../../../protocols/ethereum/clients.ts';
+import type { ClientPaths } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { HISTORY } from '../../../vault/chain/history.ts';
+import { readHeadManifest, readSealedManifest } from '../../../vault/manifest-log.ts';
+import { NoSuchSet } from '../../../vault/manifests.ts';
+import { fitClient } from '../apply/chain/fit-client.ts';
+import { restoreChain } from '../apply/chain/restore.ts';
+import {
+  type HistoryProof,
+  hasPayloadSets,
+  refuseDoubt,
+  type SoundHistory,
+  soundHistory,
+} from '../apply/chain/sound-history.ts';
+import type { DrillResult } from './drill-set.ts';
+import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
+
+export interface ChainDrillOptions extends HistoryProof, StepOptions {
+  readonly client: Client;
+  readonly places: Omit<ClientPaths, 'datadir'>;
+  /** The environment of the client's programs. */
+  readonly environment: NodeJS.ProcessEnv;
+  readonly clock: Clock;
+  /** The folder for the temporary chain; default: the system's folder for temporary files. */
+  readonly dir?: string;
+  /** The history as it was with this manifest; default: the newest. */
+  readonly seq?: number;
+  readonly signal?: AbortSignal;
+  readonly batchBytes?: number;
+}
+
+/**
+ * Restores a chain to a temporary client without connections, and checks its head and state. The times of the steps add up
+ * to the recovery time. Removes everything afterwards. Rejects only if the drill says nothing about the history: with
+ * `NoSuchSet`, `ClientMissing`, `ClientTooNew`, `ChainDamaged`, the reason of `signal`, or a bug.
+ */
+export async function drillChain(node: string, options: ChainDrillOptions): Promise<DrillResult> {
+  const places = { ...options.places, binary: await fitClient(options.client, options.places, options.environment) };
+  const startedAt = Instant.parse(options.clock.now().toISOString());
+  const began = options.elapsed();
+  const { vault, seq: wanted } = options;
+  const head = await (wanted === undefined
+    ? readHeadManifest(vault, HISTORY, node)
+    : readSealedManifest(vault, HISTORY, node, wanted));
+  if (head === undefined) throw new NoSuchSet(`of the chain ${node}`, []);
+  const steps: DrillStep[] = [];
+  const runStep = createStepRunner(steps, options);
+  const { network, seq } = head.value;
+  const records = await runStep(
+    'prove the history',
+    async () => acceptHistory(await soundHistory(node, options, seq)),
+    began,
+  );
+  if (records !== undefined) await restoreTemporaryChain(records, { ...options, places }, runStep);
+  return {
+    format: 'ledgerhold/drill/1',
+    network,
+    node: head.value.node,
+    set: formatSetId(node, seq),
+    manifest: head.sha256,
+    startedAt,
+    endedAt: Instant.parse(options.clock.now().toISOString()),
+    outcome: getOverallOutcome(steps),
+    steps,
+    rtoMilliseconds: steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0),
+  };
+}
+
+async function restoreTemporaryChain(
+  records: readonly ChainRecord[],
+  options: ChainDrillOptions,
+  runStep: RunStep,
+): Promise<void> {
+  const folder = await mkdtemp(join(options.dir ?? tmpdir(), 'ledgerhold-drill-'));
+  try {
+    const datadir = join(folder, 'datadir');
+    const places = { ...options.places, datadir };
+    const hasTessera = await hasPayloadSets(options.vault, records[0]?.node ?? '');
+    // No node starts from a drill. Its last step says if private state was left out.
+    const job = { ...options, places, work: join(folder, 'work'), records, hasTessera, acceptsNoPrivateState: true };
+    await restoreChain(job, runStep);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+function acceptHistory(history: SoundHistory) {
+  refuseDoubt(history);
+  const { records } = history;
+  const text = `${formatCount(records.length, 'file')}, blocks 0 to ${records.at(-1)?.end.number}: signatures, links and agreement`;
+  return { value: records, text };
+}

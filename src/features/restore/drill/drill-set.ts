@@ -1,0 +1,180 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { Instant } from '../../../core/names.ts';
+import type { ByteFilter, Clock } from '../../../core/ports.ts';
+import { isAbsence } from '../../../core/sets/absent-identities.ts';
+import type { DrillRecord } from '../../../core/sets/drill.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
+import type { Artifact } from '../../../core/sets/receipts.ts';
+import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
+import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
+import { openArtifact } from '../../../vault/artifact.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
+import { VolumeNotDrilled } from '../apply/errors.ts';
+import { checkMeaning, type Meaning, type Restored, readingOf } from '../apply/reading.ts';
+import { meaningOf } from '../apply/soundness.ts';
+import { STAY_HEALTHY_STEP, type StartOptions, startAndWatchNode } from './start-node.ts';
+import { createStepRunner, type DrillStep, getOverallOutcome, type RunStep, type StepOptions } from './steps.ts';
+
+export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions {
+  /** Absent if nothing is encrypted. */
+  readonly decrypt?: ByteFilter;
+  readonly startServer: (spec: ServerSpec) => Promise<IsolatedServer>;
+  readonly clock: Clock;
+  /** Starts the node's software on the restored databases at the end. */
+  readonly start?: StartOptions;
+  /** Called with the restored bytes of a dump, and its total size. */
+  readonly onBytes?: (component: string, bytes: number, of: number) => void;
+}
+
+/** The server that a dump needs. */
+export interface ServerSpec {
+  /** The first component that needs it. Dumps of the same kind and version share a server. */
+  readonly component: string;
+  /** `Artifact.content` of the dump. */
+  readonly content: string;
+  /** Major version of the original server; undefined if the receipt does not have it. */
+  readonly major: number | undefined;
+}
+
+/** The record of a drill, before it is signed. */
+export type DrillResult = Omit<DrillRecord, 'signer'>;
+
+/**
+ * Restores a set into temporary servers, and checks that it is what was captured. The times of the steps add up to the
+ * recovery time. A failed step ends the drill. Rejects only if the drill says nothing about the set: with `NoSuchSet`,
+ * `IdentityNeeded`, the reason of `signal`, or a bug.
+ */
+export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
+  const startedAt = Instant.parse(options.clock.now().toISOString());
+  const began = options.elapsed();
+  const set = await verifySingleSet(node, seq, options);
+  const steps: DrillStep[] = [];
+  const runStep = createStepRunner(steps, options);
+  const checkSet = async () => ({ value: meaningOf(set, false), text: 'signature, chain, order and receipts' });
+  const meaning = await runStep('prove the set', checkSet, began);
+  if (meaning !== undefined) await restoreAndCheck(set, meaning, runStep, options);
+  const { network } = set.manifest.value;
+  return {
+    format: 'ledgerhold/drill/1',
+    network,
+    node: set.manifest.value.node,
+    set: set.report.set,
+    manifest: set.manifest.sha256,
+    startedAt,
+    endedAt: Instant.parse(options.clock.now().toISOString()),
+    outcome: getOverallOutcome(steps),
+    steps,
+    rtoMilliseconds: steps.reduce(
+      (sum, { name, milliseconds }) => sum + (name === STAY_HEALTHY_STEP ? 0 : milliseconds),
+      0,
+    ),
+  };
+}
+
+async function restoreAndCheck(
+  set: VerifiedSet,
+  meaning: Meaning,
+  runStep: RunStep,
+  options: DrillOptions,
+): Promise<void> {
+  const servers = new Map<string, IsolatedServer>();
+  const parts = set.proof.artifacts.map((part) => ({ ...part, spec: getServerSpec(set, part) }));
+  try {
+    for (const { artifact, spec } of parts) {
+      if (artifact.content in VOLUME_CONTENTS) continue;
+      if (meaning.contents?.[artifact.content] !== undefined || servers.has(getServerKey(spec))) continue;
+      const server = await runStep('start a server of its own', async () => {
+        const value = await options.startServer(spec);
+        return { value, text: value.title };
+      });
+      if (server === undefined) return;
+      servers.set(getServerKey(spec), server);
+    }
+    const restored: Restored[] = [];
+    for (const part of parts) {
+      // A volume with a server version holds a database, which cannot be restored here.
+      if (part.artifact.content in VOLUME_CONTENTS && part.spec.major !== undefined) {
+        await runStep(`restore ${part.component}`, () => Promise.reject(new VolumeNotDrilled(part.component)));
+        return;
+      }
+      const reading = await restorePart(part, meaning, servers.get(getServerKey(part.spec)), runStep, options);
+      const attested = set.proof.receipts.get(part.component)?.end?.value.reading;
+      restored.push({
+        component: part.component,
+        role: part.role,
+        attested,
+        reading,
+        absent: isAbsence(part.artifact),
+      });
+    }
+    await runStep('check positions and identity', async () => {
+      checkMeaning(set.report.set, restored, meaning, false);
+      return { value: undefined, text: 'as attested at the capture, and within the ledger’s laws' };
+    });
+    if (options.start !== undefined)
+      await startAndWatchNode(options.start, getLogins(parts, servers), runStep, options);
+  } finally {
+    for (const server of servers.values()) await server.stop();
+  }
+}
+
+/** The login of each restored database, by component. */
+function getLogins(
+  parts: readonly { readonly component: string; readonly spec: ServerSpec }[],
+  servers: ReadonlyMap<string, IsolatedServer>,
+): ReadonlyMap<string, DatabaseLogin> {
+  const logins = parts.map(({ component, spec }) => {
+    return [component, servers.get(getServerKey(spec))?.getLogin(component)] as const;
+  });
+  return new Map(logins.flatMap(([component, login]) => (login === undefined ? [] : [[component, login]])));
+}
+
+function getServerSpec({ proof }: VerifiedSet, { component, artifact }: Part): ServerSpec {
+  const version = proof.receipts.get(component)?.end?.value.versions['server'];
+  return {
+    component,
+    content: artifact.content,
+    major: version === undefined ? undefined : parseMajorVersion(version),
+  };
+}
+
+const getServerKey = ({ content, major }: ServerSpec): string => `${content} of ${major}`;
+
+interface Part {
+  readonly component: string;
+  readonly role: string;
+  readonly artifact: Artifact;
+}
+
+/** Restores a dump, or opens another artifact, and returns its reading. */
+async function restorePart(
+  { component, role, artifact }: Part,
+  meaning: Meaning,
+  server: IsolatedServer | undefined,
+  runStep: RunStep,
+  options: DrillOptions,
+): Promise<Reading | undefined> {
+  const { size } = artifact.plain;
+  const open = () => openArtifact(options.vault, artifact, options.decrypt);
+  const reader = meaning.contents?.[artifact.content];
+  if (reader !== undefined) {
+    return runStep(`open ${component}`, async () => {
+      if (reader.stream !== undefined) return { value: await reader.stream(open()), text: formatBytes(size) };
+      const bytes = Buffer.concat(await Array.fromAsync(open()));
+      const value = reader(bytes);
+      // It may contain private keys.
+      bytes.fill(0);
+      return { value, text: formatBytes(size) };
+    });
+  }
+  if (server === undefined) return undefined;
+  return runStep(`restore ${component}`, async () => {
+    const onBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
+    const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
+    const facts = await server.queryFacts(component, meaning.positions.queries);
+    const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;
+    return { value: readingOf(component, role, facts, meaning), text };
+  });
+}

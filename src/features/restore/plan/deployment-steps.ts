@@ -1,0 +1,64 @@
+import { runsOnAws } from '../../../config/from-aws.ts';
+import type { SetNode } from '../../../config/nodes.ts';
+import { buildDeploymentSteps, type Deployment } from '../../../core/restore/deployments.ts';
+import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import type { Protocol } from '../../../protocols/protocol.ts';
+import type { Context } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+import { askCompose, backupService } from '../apply/ask-deployment.ts';
+import { prepareStoppedNode } from './parts.ts';
+
+/**
+ * Builds the steps that stop a node before a restore and start it afterwards. Queries a running deployment for details.
+ */
+export async function buildStopAndStartSteps(
+  ctx: Context | undefined,
+  prepared: PreparedNode | undefined,
+  { restore: { composeEnvironment, steps } }: Protocol,
+): Promise<DeploymentSteps> {
+  if (ctx === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
+  const { node, components, databases } = prepared;
+  const isScheduledOnAws = runsOnAws(ctx.config, node) || (ctx.config.aws !== undefined && node.fargate !== undefined);
+  const backups = isScheduledOnAws ? ('aws' as const) : await backupService(ctx.childEnv);
+  const deployment: Deployment | undefined =
+    node.deployment !== undefined && 'compose' in node.deployment
+      ? { compose: { ...node.deployment.compose, dir: ctx.path(node.deployment.compose.dir) } }
+      : node.deployment;
+  if (deployment === undefined || !('compose' in deployment) || composeEnvironment === undefined) {
+    return buildDeploymentSteps(deployment, { backups, steps });
+  }
+  const byRole = components.flatMap(({ component, role }) => {
+    const source = databases.get(component);
+    return source === undefined ? [] : [[role, parseConnection(source).database] as const];
+  });
+  const compose = await askCompose(deployment.compose.dir, ctx.childEnv);
+  return buildDeploymentSteps(deployment, {
+    backups,
+    environment: composeEnvironment({ ...compose, databases: new Map(byRole) }),
+  });
+}
+
+export interface NodeSteps {
+  readonly node: string;
+  readonly deployment: Pick<DeploymentSteps, 'stop' | 'start'>;
+}
+
+/** Builds the stop and start steps of a node that has no restore plan of its own. The node may be stopped. */
+export async function buildNodeSteps(ctx: Context, vault: Vault, config: SetNode): Promise<NodeSteps> {
+  const node = await prepareStoppedNode(ctx, config, vault);
+  return { node: config.name, deployment: await buildStopAndStartSteps(ctx, node, node.protocol) };
+}
+
+/** Merges the steps of all nodes. Each step appears once, with the names of the nodes that need it. */
+export function mergeNodeSteps(nodes: readonly NodeSteps[], when: 'stop' | 'start'): Command[] {
+  const steps = nodes.flatMap(({ node, deployment }) => deployment[when].map((step) => ({ node, step })));
+  return [...Map.groupBy(steps, ({ step }) => step.run).values()].flatMap((same) => {
+    const [first] = same;
+    const names = [...new Set(same.map(({ node }) => node))].join(', ');
+    if (first === undefined) return [];
+    const { run, why } = first.step;
+    return [run.startsWith('# ') ? { run: `# ${names}: ${run.slice(2)}`, why } : { run, why: `${names}: ${why}` }];
+  });
+}

@@ -1,0 +1,63 @@
+import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
+import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
+import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { findUsableSnapshots, readSnapshotCopy, type UsableSnapshot } from '../../../../vault/copies/usable-copy.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+
+/** The snapshots that a plan restores from copies, and notes for the operator, by component. */
+export interface RegionCopies {
+  readonly snapshots: ReadonlyMap<string, SnapshotReference>;
+  readonly notes: Readonly<Record<string, string[]>>;
+}
+
+/**
+ * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
+ * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
+ */
+export async function findRegionCopies(
+  { config }: LoadedConfig,
+  vault: Vault,
+  manifest: StoredManifest,
+): Promise<RegionCopies> {
+  const { aws } = config;
+  if (aws === undefined) return { snapshots: new Map(), notes: {} };
+  const names = config.restore?.otherRegion;
+  const listCopies = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
+    (await findUsableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
+  const { snapshots } = await findUsableSnapshots(vault, manifest, aws);
+  const copies = snapshots.filter(({ isCopy }) => isCopy);
+  const listUnnamed = (all: readonly UsableSnapshot[]) =>
+    all.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
+  if (listUnnamed(copies).length > 0) {
+    const all = [...copies];
+    for (const { name } of config.nodes) {
+      const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
+      if (newest !== undefined) all.push(...(await listCopies(newest)));
+    }
+    throw new NamesMissing(aws.region, listUnnamed(all));
+  }
+  const notes: [component: string, notes: string[]][] = [];
+  for (const each of snapshots) {
+    const { component } = each;
+    notes.push([component, describeCopy(each, await readSnapshotCopy(vault, manifest, component), aws.region)]);
+  }
+  return {
+    snapshots: new Map(
+      copies.map(({ component, snapshot }) => {
+        const { settings } = mapSettingsToRegion(snapshot.settings, names);
+        return [component, { ...snapshot, settings }];
+      }),
+    ),
+    notes: Object.fromEntries(notes),
+  };
+}
+
+function describeCopy({ isCopy, snapshot }: UsableSnapshot, copy: SnapshotCopy | undefined, region: string): string[] {
+  if (isCopy) return [`a copy in ${region}, encrypted with ${snapshot.kmsKey}; the restored database keeps that key`];
+  if (copy === undefined) return [];
+  const [, , , elsewhere, account] = copy.arn.split(':');
+  const place = `aws: { account: '${account}', region: ${elsewhere} }`;
+  return [`if ${region} is lost, write \`${place}\` into the config and plan again: a copy is there`];
+}

@@ -1,0 +1,128 @@
+import type { ChildProcess, StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
+import type { Readable, Writable } from 'node:stream';
+import { isNativeError } from 'node:util/types';
+import { killGroup, spawnDetached, waitAtMost } from './child.ts';
+import { openLargePipe } from './large-pipe.ts';
+
+/** How a program ended, with the tail of its standard error. */
+export interface ProgramEnd {
+  readonly status: number | null;
+  readonly signal: NodeJS.Signals | null;
+  readonly stderr: string;
+  /** The program's name, if several work together. */
+  readonly program?: string;
+}
+
+export interface Program {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  /** Never rejects. If the program could not start, the status is 127. */
+  readonly ended: Promise<ProgramEnd>;
+  /** Sends SIGTERM, and SIGKILL after five seconds. Resolves when the program has exited. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/** A program whose output is delivered in large chunks. */
+export interface LargeProgram extends Omit<Program, 'stdout'> {
+  readonly chunks: AsyncIterable<Buffer>;
+}
+
+/** A command line, and the environment and file that the program inherits. */
+export interface Command {
+  readonly argv: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
+  /** A file descriptor that the program can open as `INHERITED_FILE`. */
+  readonly file?: number;
+  readonly cwd?: string;
+  /** Default: this process's user. */
+  readonly owner?: { readonly uid?: number; readonly gid?: number };
+}
+
+export const INHERITED_FILE = '/dev/fd/3';
+
+export function startProgram(command: Command): Program {
+  const child = spawnChild(command, 'pipe');
+  const { stdin, stdout } = child;
+  if (stdin === null || stdout === null) throw new TypeError('a child without the pipes that were asked for');
+  const ended = waitForExit(child);
+  return { stdin, stdout, ended, stop: () => stopChild(child, ended) };
+}
+
+export interface RunOptions {
+  readonly input?: string | Uint8Array | undefined;
+  /** Stops the program. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
+export async function runProgram(
+  command: Command,
+  { input, signal }: RunOptions = {},
+): Promise<ProgramEnd & { readonly stdout: Buffer }> {
+  signal?.throwIfAborted();
+  const program = startProgram(command);
+  const stop = () => void program.stop();
+  signal?.addEventListener('abort', stop, { once: true });
+  const chunks: Buffer[] = [];
+  program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
+  program.stdin.end(input);
+  const end = await program.ended;
+  signal?.removeEventListener('abort', stop);
+  signal?.throwIfAborted();
+  return { ...end, stdout: Buffer.concat(chunks) };
+}
+
+export async function startLargeProgram(command: Command): Promise<LargeProgram> {
+  const pipe = await openLargePipe();
+  try {
+    const child = spawnChild(command, pipe.writeEnd);
+    if (child.stdin === null) throw new TypeError('a child without the pipe that was asked for');
+    const ended = waitForExit(child);
+    const closeAndStop = async () => {
+      pipe.close();
+      await stopChild(child, ended);
+    };
+    return { stdin: child.stdin, chunks: pipe.chunks, ended, stop: closeAndStop };
+  } catch (error) {
+    pipe.close();
+    throw error;
+  } finally {
+    await pipe.closeWriteEnd();
+  }
+}
+
+/** The child has its own process group, so that the children of a wrapper can be stopped too. */
+function spawnChild({ argv, environment, file, cwd, owner }: Command, stdout: 'pipe' | number): ChildProcess {
+  const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
+  return spawnDetached(argv, { ...owner, cwd, env: environment, stdio });
+}
+
+/** Only the tail of standard error is retained, because the last lines say what failed. */
+const MAX_STDERR_CHARS = 2000;
+
+async function waitForExit(child: ChildProcess): Promise<ProgramEnd> {
+  let stderr = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    stderr = (stderr + text).slice(-MAX_STDERR_CHARS);
+  });
+  try {
+    const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+    return { status, signal, stderr: stderr.trim() };
+  } catch (error) {
+    return { status: 127, signal: null, stderr: isNativeError(error) ? error.message : String(error) };
+  }
+}
+
+const STOP_TIMEOUT_MS = 5000;
+
+async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
+  const isRunning = () => child.exitCode === null && child.signalCode === null;
+  if (isRunning()) killGroup(child, 'SIGTERM');
+  // Unread output would prevent the child's `close` event.
+  child.stdout?.destroy();
+  child.stdin?.destroy();
+  await waitAtMost(ended, STOP_TIMEOUT_MS);
+  if (isRunning()) killGroup(child, 'SIGKILL');
+  await ended;
+}

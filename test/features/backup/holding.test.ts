@@ -1,0 +1,33 @@
+import { expect, test } from '@jest/globals';
+import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
+import { holding } from '../../../src/features/backup/holding.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { createTestContext } from '../../support/context.ts';
+
+const now = new Date('2026-11-01T00:00:00Z');
+const set = { node: 'validator-1', seq: 7 };
+
+function world(vault: Vault = new MemoryVault()) {
+  const warnings: ProgressEvent[] = [];
+  const ctx = createTestContext({ cwd: '.', clock: { now: () => now }, events: warnings });
+  const use = <T>(work: () => Promise<T>) => holding(ctx, vault, set, 'drill', work);
+  return { vault, warnings, use, held: async () => [...(await readActiveHolds(vault, set.node, now)).keys()] };
+}
+
+test('a set is held while it is used, and let go afterwards, however that ends', async () => {
+  const { use, held } = world();
+  expect(await use(held)).toEqual([set.seq]);
+  expect(await held()).toEqual([]);
+  await expect(use(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
+  expect(await held()).toEqual([]);
+});
+
+test('where nothing can be written the work is done, and it is said', async () => {
+  const vault = new MemoryVault();
+  vault.putOnce = async () => Promise.reject(new VaultUnavailable('403', ''));
+  const { use, warnings } = world(vault);
+  expect(await use(async () => 'done')).toBe('done');
+  expect(warnings).toEqual([{ type: 'warning', message: expect.stringContaining('validator-1/7') }]);
+});

@@ -1,0 +1,57 @@
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { ownOf, recheckMissingDisks } from '../../../src/features/members/deliver-now.ts';
+import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
+import type { OpenRegistry } from '../../../src/features/members/members.ts';
+import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { deliveryWorld } from '../../support/members/delivery-world.ts';
+
+let home: string;
+beforeEach(async () => {
+  home = await mkdtemp(join(tmpdir(), 'ledgerhold-shares-'));
+  await mkdir(join(home, 'share/inner'), { recursive: true });
+});
+afterEach(() => rm(home, { recursive: true }));
+
+async function registered(config: object = {}): Promise<OpenRegistry> {
+  const { registry } = deliveryWorld();
+  await updateMember(registry, 'bank-a', {
+    what: 'register',
+    destination: { kind: 'folder', path: join(home, 'share') },
+  });
+  return { ...registry, loaded: { config: { vault: {}, ...config }, path: (path: string) => path } } as never;
+}
+
+test.each(['share', 'share/inner', '.'])(
+  'a folder that shares files with another member’s is refused: %s',
+  async (path) => {
+    const registry = await registered();
+    await expect(assertSeparateFolder(registry, 'bank-b', join(home, path))).rejects.toThrow('bank-a');
+    await assertSeparateFolder(registry, 'bank-b', join(home, 'share-of-bank-b'));
+    await assertSeparateFolder(registry, 'bank-a', join(home, path));
+  },
+);
+
+test.each([true, false])(
+  'a member is delivered to as long as it is enabled in the configuration: %s',
+  async (enabled) => {
+    const registry = await registered({ members: [{ id: 'bank-a', folder: './a', enabled }] });
+    const { members } = await readMembers(registry.vault);
+    expect(await ownOf(registry, members)).toHaveLength(enabled ? 1 : 0);
+  },
+);
+
+test('`deliver` takes a member up again whose disk is back, and no other', async () => {
+  const registry = await registered();
+  const fault = { name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' };
+  await updateMember(registry, 'bank-a', { what: 'suspend', fault });
+  const stateAfter = async (faults: readonly object[]) => {
+    const destinationOf = () => ({ check: async () => faults });
+    await recheckMissingDisks({ ...registry, destinationOf } as never, () => true);
+    return (await readMember(registry.vault, 'bank-a'))?.value.state;
+  };
+  expect(await stateAfter([fault])).toBe('suspended');
+  expect(await stateAfter([])).not.toBe('suspended');
+});

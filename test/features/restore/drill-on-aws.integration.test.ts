@@ -1,0 +1,141 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { getDrillMachineName } from '../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
+import type { DrillRecord } from '../../../src/core/sets/drill.ts';
+import { drillIfDeployed } from '../../../src/features/restore/drill/drill-on-aws.ts';
+import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
+import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { drillWorld } from '../../support/drills/world.ts';
+import { assertMatchesSchema } from '../../support/json-result.ts';
+import { newKeys } from '../../support/sets/toy-sets.ts';
+
+const aws = { account: '111111111111', region: 'eu-central-1' };
+const configOf = (drills: string) => `network: toy-net
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+aws: { account: '111111111111', region: eu-central-1${drills} }
+nodes:
+  - { name: toy-1, protocol: canton, components: { participant: { rds: p } } }
+`;
+
+let folder: string;
+let fake: FakeStepFunctions;
+const before = { ...process.env };
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'ledgerhold-drill-on-aws-'));
+  await writeFile(join(folder, 'ledgerhold.yaml'), configOf(', drills: { every: 30 days }'));
+  fake = await fakeStepFunctions(buildStateMachineArn(aws, getDrillMachineName('toy-net')));
+  Object.assign(process.env, {
+    AWS_ENDPOINT_URL_SFN: fake.endpoint,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+    AWS_EC2_METADATA_DISABLED: 'true',
+  });
+});
+afterEach(async () => {
+  process.env = { ...before };
+  await fake[Symbol.asyncDispose]();
+  await rm(folder, { recursive: true, force: true });
+});
+
+/** As the deployed step records it. */
+const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) => {
+  const at = '2026-11-01T00:00:00.000Z';
+  const steps = [{ name: 'restore the snapshots', milliseconds: 1_200_000, outcome, text: 'any' }];
+  return recordDrill(createFolderVault(join(folder, 'vault')), newKeys().signer, {
+    format: 'ledgerhold/drill/1',
+    network: 'toy-net',
+    node: 'toy-1',
+    set: 'toy-1/1',
+    manifest: 'a'.repeat(64),
+    startedAt: at,
+    endedAt: at,
+    outcome,
+    steps,
+    rtoMilliseconds,
+  } as Parameters<typeof recordDrill>[2]);
+};
+
+const drilled = async ({ vault, ...request }: { node?: string; set?: string; vault?: string } = {}) =>
+  drillIfDeployed(await loadTestContext({ cwd: folder, env: {} }, vault === undefined ? {} : { vault }), request);
+
+test.each([
+  ['passed', 0],
+  ['failed', 1],
+  ['unknown', 3],
+] as const)('a drill on AWS that %s is reported like a local one', async (outcome, exit) => {
+  fake.onStart = async (execution) => {
+    execution.enter('Restore');
+    execution.succeed({ drillCheck: { outcome, record: await record(outcome), text: 'any' } });
+  };
+  const events: ProgressEvent[] = [];
+  const report = await runDrill(await loadTestContext({ cwd: folder, env: {}, events }), {});
+  expect(report).toMatchObject({ result: { set: 'toy-1/1', outcome }, record: 'drills/toy-1/00000001.json' });
+  assertMatchesSchema(DrillJson, toDrillJson(report));
+  expect(events).toContainEqual({ type: 'progress', message: 'Restore' });
+  const [started] = fake.executions.values();
+  expect(JSON.parse(started?.input ?? '')).toEqual({ asked: { node: 'toy-1', by: 'person' } });
+  fake.executions.clear();
+  const printed = await runCli(['drill'], { cwd: folder });
+  expect(printed.exit).toBe(exit);
+  if (outcome === 'passed') expect(printed.stdout).toContain('on AWS');
+});
+
+test('a drill that has only opened files names no recovery time', async () => {
+  fake.onStart = async (execution) =>
+    execution.succeed({ drillCheck: { outcome: 'passed', record: await record('passed', 0), text: 'any' } });
+  expect((await runCli(['drill'], { cwd: folder })).stdout).toContain('Nothing was restored');
+});
+
+test('a refused drill ends with the error from AWS, by its name', async () => {
+  fake.onStart = (execution) => execution.fail('DrillRunning', '{"errorMessage":"a drill is running already"}');
+  await expect(drilled()).rejects.toMatchObject({
+    name: 'DrillRunning',
+    message: 'a drill is running already',
+  });
+});
+
+test('a drill that was stopped is not called a backup', async () => {
+  fake.onStart = (execution) => execution.end('ABORTED');
+  await expect(drilled()).rejects.toMatchObject({
+    name: 'ExecutionAborted',
+    message: expect.stringContaining('aborted before the drill was recorded'),
+    remedy: expect.stringContaining('Run the drill again'),
+  });
+});
+
+test('a set with snapshots is not drilled on this machine, which would call it doubtful', async () => {
+  const world = drillWorld();
+  await world.seal('2026-11-01T00:00:00Z');
+  const vault = createFolderVault(join(folder, 'vault'));
+  for await (const { key } of world.vault.list(''))
+    await vault.putOnce(key, (await world.vault.get(key)) ?? new Uint8Array());
+  const refused = {
+    name: 'UsageError',
+    message: expect.stringContaining('toy-1/1 has snapshots of RDS (app, ledger)'),
+  };
+  const here = { remedy: expect.stringContaining('`ledgerhold drill --node toy-1`') };
+  await expect(drilled({ set: 'toy-1/1' })).rejects.toMatchObject({ ...refused, ...here });
+  await expect(drilled({ vault: './vault' })).rejects.toMatchObject(refused);
+  await writeFile(join(folder, 'ledgerhold.yaml'), configOf(''));
+  await expect(drilled()).rejects.toMatchObject({ ...refused, remedy: expect.stringContaining('aws.drills') });
+});
+
+test('a certain set, another vault, or a node that AWS does not drill, is left to this machine', async () => {
+  for (const asked of [{ set: 'toy-1/1' }, { vault: './other' }, { node: 'another' }]) {
+    expect(await drilled(asked)).toBeUndefined();
+  }
+  await writeFile(join(folder, 'ledgerhold.yaml'), configOf(''));
+  expect(await drilled({ node: 'toy-1' })).toBeUndefined();
+  expect(fake.executions.size).toBe(0);
+});

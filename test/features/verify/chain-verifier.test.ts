@@ -1,0 +1,110 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { zstdCompressSync } from 'node:zlib';
+import { RLP } from '@ethereumjs/rlp';
+import { expect, test } from '@jest/globals';
+import type { ChainRecord } from '../../../src/core/chain/chain.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { createChainVerifier } from '../../../src/features/verify/chain-verifier.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
+import { getChainFileKey, getRecordKey } from '../../../src/vault/layout.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
+import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
+import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
+import { valueAt } from '../../support/lies.ts';
+
+test('a record that names another compression than its file in a folder has is wrong', async () => {
+  const { vault, run } = await historyWorld(4);
+  await run('one');
+  const record = valueAt<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const key = getChainFileKey(CHAIN_NODE, record.file.name);
+  const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
+  try {
+    await mkdir(dirname(join(folder, key)), { recursive: true });
+    await writeFile(join(folder, key), vault.objects.get(key) ?? '');
+    const ctx = createTestVaultContext({ cwd: folder }, {});
+    const verify = createChainVerifier(ctx, { url: pathToFileURL(folder).href } as Vault);
+    expect(await verify([record])).toEqual([]);
+    const lying = { ...record, file: { ...record.file, compression: 'gzip' as const } };
+    expect(await verify([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
+test.each([
+  ['other bytes', Buffer.from('hidden')],
+  ['another frame', zstdCompressSync('hidden')],
+])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
+  const world = await historyWorld(4);
+  await world.run('one');
+  const record = valueAt<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const key = getChainFileKey(CHAIN_NODE, record.file.name);
+  const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
+  const ctx = createTestVaultContext({ cwd: tmpdir() }, {});
+  const verify = (bytes: Buffer) => {
+    world.vault.objects.set(key, bytes);
+    return createChainVerifier(ctx, world.vault)([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
+  };
+  expect(await verify(frame)).toEqual([]);
+  expect(await verify(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
+});
+
+test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
+  const vault = new MemoryVault();
+  const all = await members(5);
+  /** A file with two blocks of a chain that has these validators, and as much of its record as is read here. */
+  async function stored(name: string, validators: readonly Member[]): Promise<ChainRecord> {
+    const block = { protocol: 'qbft', validators } as const;
+    const bytes = Buffer.concat(await sealedChain([block, block]));
+    await writeFile(join(folder, name), bytes);
+    await vault.putOnce(getChainFileKey(CHAIN_NODE, name), bytes);
+    const { first, last } = await verifyChainFile(join(folder, name), {
+      rule: 'auto',
+      keccak: await createKeccak256(),
+    });
+    const file = { name, size: bytes.length, sha256: sha256(bytes), compression: 'none', blockBytes: bytes.length };
+    return {
+      network: 'acme',
+      node: CHAIN_NODE,
+      file,
+      start: first,
+      end: last,
+      transactions: 0,
+    } as unknown as ChainRecord;
+  }
+  try {
+    const validators = all.slice(0, 4);
+    const real = await stored('real.rlp', validators);
+    const forged = await stored('forged.rlp', all.slice(4));
+    const extra = RLP.encode([new Uint8Array(32), validators.map(({ address }) => address), [], 0, []]);
+    const genesis = { config: { qbft: {} }, extraData: Buffer.from(extra).toString('hex') };
+    await writeFile(join(folder, 'genesis.json'), JSON.stringify(genesis));
+    const rpc = 'http://127.0.0.1:8545';
+    const node = { name: CHAIN_NODE, protocol: 'ethereum', client: 'besu', restore: { genesis: './genesis.json' } };
+    const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
+    const keys = {
+      encryption: { recipients: [(await generateAgeIdentity()).recipient] },
+      signing: { keyFile: './key.pem' },
+    };
+    const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
+    await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
+    const events: ProgressEvent[] = [];
+    const verify = createChainVerifier(await loadTestContext({ cwd: folder, events }), vault);
+    expect(await verify([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
+    expect(await verify([real, forged])).toMatchObject([
+      { code: 'BLOCKS_WRONG', text: expect.stringContaining('another chain') },
+    ]);
+    expect(events.filter(({ type }) => type === 'warning')).toEqual([]);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
