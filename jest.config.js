@@ -32,7 +32,7 @@ export default {
       testMatch: ['<rootDir>/test/**/*.test.ts'],
       testPathIgnorePatterns: ['\\.(integration|slow|model|live)\\.test\\.ts$'],
     },
-    // With any of those, but against mocks and in seconds.
+    // With any of those, against mocks. Also a file that computes for more than about four seconds.
     { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
     // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
     { ...shared, displayName: 'slow', testMatch: ['<rootDir>/test/**/*.slow.test.ts'] },
