@@ -1,13 +1,14 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { EMPTIED } from '../../src/core/members/check-reports.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-/** In the registry by the name of its class: a store that is tried again. */
-const BY_CLASS = ['MemberUnavailable'];
+/** Faults that the search below misses: an error's class name, and a constant in a file of its own. */
+const OTHER_FAULTS = ['MemberUnavailable', EMPTIED];
 
-/** Written likewise in these files: alarms, a method of HTTP, and a code of Node's. */
-const NO_FAULTS = ['BACKFILL_STALLED', 'DELETE', 'ENOTFOUND', 'MEMBER_LAGS', 'MEMBER_SUSPENDED'];
+/** Words of the same form in those files that are no faults: alarms, an HTTP method, an error code and a status. */
+const NO_FAULTS = ['BACKFILL_STALLED', 'DELETE', 'ENOTFOUND', 'MEMBER_LAGS', 'MEMBER_SUSPENDED', 'STARTED'];
 
 /** Names of faults, as the source writes them: in files that know what a fault is, in capital letters. */
 function names(): string[] {
@@ -17,7 +18,9 @@ function names(): string[] {
   const found = sources.flatMap((source) =>
     [...source.matchAll(/'([A-Z]+(?:_[A-Z]+)*)'/g)].map(([, name = '']) => name),
   );
-  return [...new Set([...found.filter((name) => name.length > 5 && !NO_FAULTS.includes(name)), ...BY_CLASS])].sort();
+  return [
+    ...new Set([...found.filter((name) => name.length > 5 && !NO_FAULTS.includes(name)), ...OTHER_FAULTS]),
+  ].sort();
 }
 
 /** One without a meaning, or with nothing to do, is none. */
