@@ -7,12 +7,12 @@ import { bundleSteps, bundleTask } from '../lib/bundler.ts';
 
 const root = resolve(import.meta.dirname, '..');
 
-/** Small, and needed by nearly every command, so the bundle has them. All other packages stay outside. */
+/** Packages that are bundled because they are small and nearly every command needs them. All others are external. */
 const BUNDLED = new Set(['commander', 'zod', 'canonicalize', '@bitauth/libauth', 'aws-local-stepfunctions']);
 
 /**
- * What the engine of the workflows would load and never use here: we validate definitions ourselves, and each task has a handler.
- * It would take 30 MB in every backup.
+ * Stubs the modules that the local workflow engine imports but never uses here: we validate definitions ourselves, and
+ * each task has a handler. Loading them would cost 30 MB in every backup.
  */
 const stubUnusedModulesPlugin: Plugin = {
   name: 'without-unused',
@@ -26,7 +26,7 @@ const stubUnusedModulesPlugin: Plugin = {
   },
 };
 
-/** The CLI, with chunks that are loaded when a verb needs them. */
+/** Bundle options for the CLI. Each command's chunks are loaded on demand. */
 export const getCliBundleOptions = (dependencies: readonly string[], outdir: string): BuildOptions => ({
   absWorkingDir: root,
   // A module that runs in a thread needs its own entry.
@@ -54,7 +54,7 @@ export const getCliBundleOptions = (dependencies: readonly string[], outdir: str
 
 /**
  * The constructs that CDK apps import. CommonJS, because most apps and their tests are; ES modules can import it too.
- * Only the peers stay outside: some packages are ES modules alone, and Jest cannot load those.
+ * Only peer dependencies are external: some other packages are ESM-only, and Jest cannot load those.
  */
 const getCdkBundleOptions = (peers: readonly string[], outdir: string): BuildOptions => ({
   absWorkingDir: root,
@@ -92,11 +92,11 @@ async function main(): Promise<void> {
   execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.cdk.json'], {
     cwd: root,
   });
-  // The types are of `cdk.cjs`: without this, TypeScript would take them for those of an ES module.
+  // The types describe `cdk.cjs`. Without this file, TypeScript would treat them as an ES module's.
   await writeFile(join(dist, 'types/package.json'), '{ "type": "commonjs" }\n');
 }
 
-/** After the build, so that a CLI that runs meanwhile finds either the old chunks or the new ones. */
+/** Call this after the build, so that a CLI running meanwhile finds either the old chunks or the new ones. */
 async function removeStaleChunks(dist: string, written: ReadonlySet<string>): Promise<void> {
   const folder = join(dist, 'chunks');
   for (const name of await readdir(folder)) {

@@ -10,7 +10,7 @@ import {
 } from '../src/core/alarms/alarms.ts';
 import { GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts';
 
-/** `docs/alarms.md`: the table of alarms as people read it. */
+/** Renders `docs/alarms.md` from the alarm definitions. */
 export function renderAlarmsPage(): string {
   const rows = Object.entries<Alarm>(ALARMS).map(([name, alarm]) => renderAlarmRow(name as AlarmName, alarm));
   const gauges = Object.entries(GAUGES).map(

@@ -5,7 +5,7 @@ import { Failure, REFUSALS, ROUTES, type Route } from '../src/core/members/api.t
 import { MemberId } from '../src/core/members/members.ts';
 import { NodeName } from '../src/core/names.ts';
 
-/** OpenAPI 3.1 of all routes, from the very schemas that requests and answers are held to. */
+/** Builds the OpenAPI 3.1 document from the same schemas that validate requests and responses. */
 export function buildOpenApi(): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const [operationId, route] of Object.entries(ROUTES) as [string, Route][]) {

@@ -11,7 +11,7 @@ import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type St
 const ROOT = join(import.meta.dirname, '..');
 export const EXAMPLE = 'examples/on-aws/ledgerhold.yaml';
 
-/** The example's app with the stacks of both accounts, as `cdk deploy` would make it, without the code of its Lambdas. */
+/** Creates the example's CDK app with the stacks of both accounts, without bundling the Lambdas' code. */
 export function createExampleApp(): App {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const config = parseConfig(EXAMPLE, readFileSync(join(ROOT, EXAMPLE), 'utf8'));
@@ -21,7 +21,7 @@ export function createExampleApp(): App {
   return app;
 }
 
-/** A page for whoever reviews the policies, made of nothing but what is to be deployed. */
+/** Renders `docs/permissions.md` for policy reviewers, from the app's CloudFormation resources. */
 export function renderPermissionsPage(app: App): string {
   return `# Permissions
 
@@ -63,14 +63,14 @@ function renderStatementRow(
 
 const formatCode = (text: string): string => `\`${text}\``;
 
-/** What each deployment knows by itself. */
+/** Display text for CloudFormation's pseudo parameters. */
 const PSEUDO: Readonly<Record<string, string>> = {
   'AWS::AccountId': '<account>',
   'AWS::Region': '<region>',
   'AWS::Partition': 'aws',
 };
 
-/** CloudFormation's functions as a person reads them. */
+/** Returns a formatter that renders CloudFormation's intrinsic functions as readable text. */
 function createValueFormatter(paths: ReadonlyMap<string, string>): ValueFormatter {
   const formatValue: ValueFormatter = (value) => {
     if (typeof value === 'string') return value;

@@ -4,7 +4,7 @@ import type { AllowedMachine, State, States } from '../src/core/allowed-asl.ts';
 
 const FOLDER = join(import.meta.dirname, '../docs/workflows');
 
-/** A page for a workflow, made of nothing but its definition. */
+/** Renders a workflow's documentation page from its state machine definition. */
 export function renderWorkflowPage(name: string, { StartAt, States, TimeoutSeconds }: AllowedMachine): string {
   return `# The ${name} workflow
 

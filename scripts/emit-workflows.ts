@@ -13,7 +13,7 @@ import { UNBUNDLED } from '../lib/step-lambda.ts';
 import { extractDefinition } from '../lib/workflow-definition.ts';
 import { NetworkName } from '../src/core/names.ts';
 
-/** Every workflow by name. They depend on no config, so any network will do to build them. */
+/** Builds all workflow definitions, by name. They do not depend on the config, so placeholder values suffice. */
 export function buildWorkflowDefinitions() {
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Workflows');
   const backup = new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('any'), captures: {} });
@@ -44,7 +44,7 @@ export function buildWorkflowDefinitions() {
   };
 }
 
-/** Writes `<name>.asl.json` for each into `folder`; the CLI runs these, and needs no CDK for it. */
+/** Writes each workflow to `<name>.asl.json` in `folder`, so that the CLI can run it without the CDK. */
 export function emitWorkflows(folder: string): void {
   mkdirSync(folder, { recursive: true });
   for (const [name, definition] of Object.entries(buildWorkflowDefinitions())) {

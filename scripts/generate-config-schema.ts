@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { buildJsonSchema } from '../src/config/json-schema.ts';
 
-// The repository's copy is what editors fetch; a test holds it equal to the schema.
+// Editors fetch the repository's copy. A test checks that it matches the schema.
 const target = new URL('../config/ledgerhold.schema.json', import.meta.url);
 writeFileSync(target, `${JSON.stringify(buildJsonSchema(), null, 2)}\n`);

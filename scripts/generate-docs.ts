@@ -5,7 +5,7 @@ import { createProgram, defineCommand } from '../src/cli/program.ts';
 
 const nullStream = { write: () => {} };
 
-/** `docs/cli.md`, from the very definitions that the command line is parsed by. */
+/** Renders `docs/cli.md` from the same definitions that parse the command line. */
 export async function renderCliReference(): Promise<string> {
   const perform = () => Promise.reject(new Error('the reference runs nothing'));
   const cli = createProgram({ version: '', streams: { stdout: nullStream, stderr: nullStream }, json: false }, perform);

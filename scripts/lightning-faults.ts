@@ -1,15 +1,15 @@
 import { parseArgs } from 'node:util';
 import { FaultyLife } from '../test/fakes/lightning/faults.ts';
 
-/** Faults that one node lives through, before its state is restored and the next one begins. */
+/** Number of faults injected into one node, before its state is restored and the next run begins. */
 const FAULTS_PER_RUN = 200;
 
 const { values } = parseArgs({
   options: {
     times: { type: 'string', default: '10000' },
-    /** Of the first life. The others have the next numbers. */
+    /** The seed of the first run. Each later run uses the next number. */
     seed: { type: 'string', default: '1' },
-    /** With a plugin that answers too early, to see that it is found out. */
+    /** Uses a plugin that acknowledges writes too early, to verify that the simulation detects it. */
     careless: { type: 'boolean', default: false },
   },
 });

@@ -7,8 +7,8 @@ const HEAD = '// Written by `node scripts/list-ledgers.ts` from src/protocols/le
 const toCamelCase = (name: string): string => name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 
 /**
- * Lists for those that must not load all ledgers, by file: steps need only orders and protocols, and `--help` only the names
- * of commands.
+ * Renders the generated list modules, by file path, for code that must not load all ledgers: workflow steps need only
+ * orderings and protocols, and `--help` only the command names.
  */
 export function renderLedgerLists(): Readonly<Record<string, string>> {
   const names = ledgers.flatMap(({ keeps, name }) => (keeps === 'sets' ? [name] : [])).sort();
@@ -19,7 +19,7 @@ export function renderLedgerLists(): Readonly<Record<string, string>> {
     const names = ledger.commands?.map(({ name }) => `'${name}'`).join(', ');
     const fields = [`title: '${ledger.protocol.title}'`, `commands: [${names}]`];
     const line = `export const ${toCamelCase(ledger.name)} = { ${fields.join(', ')} };\n`;
-    // As the formatter has it.
+    // Wrap long lines as the formatter would.
     return [
       line.length <= 121 ? line : `export const ${toCamelCase(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`,
     ];

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const MAJORS = [18, 17, 16, 15, 14];
-/** Conda's names for the machines that PostgreSQL is fetched for. */
+/** Conda's names for the platforms that PostgreSQL is downloaded for. */
 const PLATFORMS = ['linux-64', 'linux-aarch64'];
-/** PostgreSQL's packages ask for these, but its programs load nothing from them: `ldd` shows it. */
+/** Dependencies of PostgreSQL's packages from which its programs load nothing, according to `ldd`. */
 const UNUSED = ['_openmp_mutex', 'libedit', 'libgomp', 'libntlm', 'libxcrypt', 'libxml2', 'tzcode', 'zlib'];
 
 const HEAD = `// Written by \`node scripts/pin-postgres.ts\`: the newest packages of conda-forge at that time.
@@ -25,7 +25,7 @@ interface Link {
   readonly sha256: string;
 }
 
-/** What micromamba would install; nothing where the channel has no such version for that platform. */
+/** Returns the packages that micromamba would install. Empty if the channel lacks that version for the platform. */
 function resolveCondaPackages(major: number, platform: string): readonly Link[] {
   const channel = ['--override-channels', '--channel=conda-forge', `--platform=${platform}`];
   const argv = ['create', '--dry-run', '--json', '--yes', `--prefix=${join(tmpdir(), 'nothing')}`, ...channel];

@@ -3,7 +3,7 @@ import { CfnPolicy, CfnRole, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
 import { type Grant, getExplanations, getGrants } from '../lib/grants.ts';
 
-/** A statement as CloudFormation gets it. What only the deployment knows stands as a function of CloudFormation's. */
+/** An IAM policy statement from a template. Values known only at deploy time are intrinsic functions. */
 export interface Statement {
   readonly Effect: string;
   readonly Action: string | readonly string[];
@@ -12,16 +12,16 @@ export interface Statement {
 }
 
 export interface RolePermissions {
-  /** Path of what the role belongs to. */
+  /** The construct path of the role's owner. */
   readonly name: string;
   readonly stack: Stack;
-  /** Each with its reason; undefined if nobody has given one. */
+  /** The role's policy statements. `because` is the documented reason, or undefined if there is none. */
   readonly statements: readonly { readonly statement: Statement; readonly because: string | undefined }[];
-  /** Policies that are not ours to read. None is expected. */
+  /** Managed and inline policies set directly on the role, which are not analyzed. Expected to be empty. */
   readonly foreign: readonly unknown[];
 }
 
-/** Every role of an app with every statement that its policies will hold, read from what is to be deployed. */
+/** Lists every IAM role of a CDK app with the statements of its policies. */
 export function listRolePermissions(app: App): RolePermissions[] {
   const all = app.node.findAll();
   const policies = all.filter((each): each is CfnPolicy => each instanceof CfnPolicy);
@@ -49,7 +49,7 @@ export function listRolePermissions(app: App): RolePermissions[] {
 const isAttachedToRole = (policy: CfnPolicy, role: unknown): boolean =>
   JSON.stringify(Stack.of(policy).resolve(policy.roles)).includes(JSON.stringify(role));
 
-/** A path without what every path of ours begins and ends with. */
+/** Strips the stack name, `LedgerBackup/` and a trailing `/Resource` or `/Role` from a construct path. */
 export const shortenConstructPath = (path: string): string =>
   path.replace(/^[^/]+\/(LedgerBackup\/)?/, '').replace(/\/(Resource|Role)$/, '');
 
@@ -71,7 +71,7 @@ const toStatementJson = ({ actions, resources, conditions }: Grant) =>
 
 const isSameJson = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-/** By logical id, the path of what it stands for. */
+/** Maps each CloudFormation logical id to its shortened construct path. */
 export function mapPathsByLogicalId(stack: Stack): ReadonlyMap<string, string> {
   const elements = stack.node.findAll().filter((each): each is CfnElement => CfnElement.isCfnElement(each));
   return new Map(elements.map((each) => [String(stack.resolve(each.logicalId)), shortenConstructPath(each.node.path)]));

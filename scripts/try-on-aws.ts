@@ -48,25 +48,25 @@ interface Deps {
   readonly region: string;
   readonly s3: S3Client;
   readonly rds: RDSClient;
-  /** Like a vault's bucket, and like a member's with its policy. */
+  /** Bucket names: `vault` is set up like a vault's bucket, and `bucket` like a member's, with its policy. */
   readonly vault: string;
   readonly bucket: string;
-  /** May read objects of `vault`, and not list them. */
+  /** A client that may read the objects of `vault`, but not list them. */
   readonly reader: S3Client;
 }
 
 interface Claim {
   readonly what: string;
-  /** Where AWS says it. */
+  /** The AWS documentation page that makes the claim. */
   readonly page: string;
-  /** The answers that the code is ready for. */
+  /** The outcomes that Ledgerhold's code handles. */
   readonly assumed: readonly string[];
   readonly observe: (deps: Deps) => Promise<string>;
 }
 
 const DONE = 'done';
 
-/** The answer to a call: `done`, or status and name of the error. */
+/** Resolves to `done` if the call succeeds, or else to the error's HTTP status and name. */
 const describeOutcome = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => DONE,
@@ -76,7 +76,7 @@ const describeOutcome = (call: Promise<unknown>): Promise<string> =>
 const getTargetParams = ({ bucket }: Deps, key: string) => ({ Bucket: bucket, Key: PREFIX + key });
 const getCopySourceParams = ({ vault }: Deps) => ({ CopySource: `${vault}/${FILE}` });
 
-/** Names a cluster that does not exist, so nothing is made. */
+/** Tests a snapshot name of this length. The cluster does not exist, so nothing is created. */
 const tryClusterSnapshotName = ({ rds }: Deps, length: number): Promise<string> =>
   describeOutcome(
     rds.send(
@@ -197,11 +197,11 @@ const TEMPLATE = {
 interface AwsTarget {
   readonly account: string;
   readonly region: string;
-  /** Of an emulator, if a test runs this. */
+  /** An emulator's URL, if a test runs this script. */
   readonly endpoint?: string;
 }
 
-/** Tries all claims, and prints each. Resolves to the number of those that differ. Removes all that it has made. */
+/** Tests and prints every claim, then deletes what it created. Resolves to the number of claims that differ. */
 async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<number> {
   const cloudFormation = new CloudFormationClient({ region: awsTarget.region });
   const s3 = createS3Client(awsTarget);
@@ -210,7 +210,7 @@ async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<n
     TemplateBody: JSON.stringify(TEMPLATE),
     Capabilities: ['CAPABILITY_IAM' as const],
   };
-  // Rejects if there is such a stack, which is then not ours to delete.
+  // Rejects if the stack already exists. That happens outside the `try`, so an existing stack is never deleted.
   await cloudFormation.send(new CreateStackCommand(create));
   let buckets: readonly string[] = [];
   try {
@@ -243,7 +243,7 @@ async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<n
   }
 }
 
-/** A new role is known everywhere only after some seconds. */
+/** Retries, because a new IAM role takes some seconds to propagate. */
 async function assumeReaderRole(RoleArn: string, awsTarget: AwsTarget, vault: string): Promise<S3Client> {
   const sts = new STSClient({ region: awsTarget.region });
   for (let tries = 1; ; tries += 1) {

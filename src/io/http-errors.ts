@@ -27,7 +27,7 @@ export const HostUnreachable = defineError(
   ],
 );
 
-/** The second argument names the proxy, as `Proxy.saidOf` formats it. */
+/** The second argument names the proxy, as `Proxy.describeRoute` formats it. */
 export const ProxyRefused = defineError(
   'ProxyRefused',
   'external',

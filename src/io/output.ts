@@ -2,7 +2,7 @@ import { fstatSync, writeSync } from 'node:fs';
 
 type Done = (error?: Error | null) => void;
 
-/** Standard output or error of this process. Await `through` before exiting, so that no output is lost. */
+/** Standard output or error of this process. Await `flush` before exiting, so that no output is lost. */
 export interface Output {
   readonly isTTY: boolean;
   write(text: string, done?: Done): void;

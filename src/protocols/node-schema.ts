@@ -81,7 +81,7 @@ const VPC_MISSING = { error: 'fargate needs vpc, the network of its tasks', path
 const hasVpcIfNeeded = ({ fargate, vpc }: { readonly fargate?: unknown; readonly vpc?: unknown }): boolean =>
   fargate === undefined || vpc !== undefined;
 
-/** Schema for a node that is backed up as sets. `more`: fields that only this ledger has. */
+/** Schema for a node that is backed up as sets. `extraFields` are those that only this ledger has. */
 export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawShape>(
   protocol: Name,
   extraFields: More,

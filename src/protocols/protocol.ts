@@ -83,17 +83,17 @@ export interface Protocol extends ProtocolOrdering {
     readonly returns?: readonly string[];
     /** What a new node can do with the identity of the captured one, in one sentence for the plan. */
     readonly identityNote?: (identity: string) => string;
-    /** What a person must do afterwards. */
+    /** Manual steps for the operator after a restore. */
     readonly after: readonly string[];
     /** Conditions that a restored component must meet before it is fully operational. */
     readonly waits?: readonly Wait[];
-    /** By role: how a component comes back if no set of it fits, from the cheapest repair on. One sentence each. */
+    /** By role: ways to recover a component that no set can restore, cheapest first. One sentence each. */
     readonly repairs?: Readonly<Record<string, string>>;
     /** A consumer of the restored component that is often not in the config, and the counter that it follows. */
     readonly outsideReader?: { readonly role: string; readonly counter: string; readonly text: string };
     /**
-     * A sentence if the network was upgraded since a component had the scopes `then`; `now`: all scopes that are known.
-     * Undefined if it was not.
+     * Describes a network upgrade since a component had the scopes `then`. `now` lists all known scopes. Returns
+     * undefined if there was no upgrade.
      */
     readonly upgraded?: (then: readonly string[], now: readonly string[]) => string | undefined;
     /** How to stop a node before and start it after, if the config has no `deployment`. */

@@ -8,7 +8,7 @@ type OneOf<Shape extends z.ZodRawShape> = {
 /** Optional additional keys. */
 type OptionalKeys<Shape extends z.ZodRawShape> = { readonly [P in keyof Shape]?: z.infer<Shape[P]> };
 
-/** An object with exactly one key of `shape`, such as `{ folder: … }` or `{ s3: … }`. Keys of `beside` are optional. */
+/** An object with exactly one key of `shape`, such as `{ folder: … }` or `{ s3: … }`, and any keys of `optional`. */
 export function defineExactlyOneSchema<Shape extends z.ZodRawShape, More extends z.ZodRawShape = Record<never, never>>(
   shape: Shape,
   optional?: More,

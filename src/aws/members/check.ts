@@ -144,11 +144,11 @@ async function startUploadOutsidePrefix(target: MemberBucket): Promise<void> {
 /** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
 async function overwriteCanary(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<void> {
   const { VersionId } = await target.client.send(overwriteRequest);
-  if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new KeptBeneath();
+  if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new OldVersionRetained();
 }
 
-class KeptBeneath extends Error {
-  override readonly name = 'KeptBeneath';
+class OldVersionRetained extends Error {
+  override readonly name = 'OldVersionRetained';
 }
 
 type ExcessPermission = Parameters<typeof createExcessPermissionFault>[1];
@@ -164,7 +164,7 @@ async function checkAccessDenied(
     await withS3Retry(target, signal, attempt);
     return createExcessPermissionFault(target, name, '');
   } catch (error) {
-    if (error instanceof KeptBeneath) return undefined;
+    if (error instanceof OldVersionRetained) return undefined;
     const translated = translateMemberError(target, error);
     if (!(translated instanceof MemberRefused)) throw translated;
     return getHttpStatus(error) === 403 ? undefined : createExcessPermissionFault(target, name, formatS3Error(error));

@@ -75,10 +75,10 @@ async function statVaultObject(
 }
 
 /**
- * Always in parts, also a small object. Members' policies demand a condition, and AWS contradicts itself about
+ * Copies even a small object in parts. Members' policies require conditional writes, and AWS contradicts itself about
  * CopyObject there: it fails "with a 501 Not Implemented response" ("Enforce conditional writes on Amazon S3 buckets",
  * S3 User Guide), or takes `If-None-Match` (CopyObject, S3 API reference). CopyObject also copies annotations, which
- * needs more rights.
+ * needs more permissions.
  */
 async function copyParts(target: MemberBucket, source: CopySource, { item, signal }: PutRequest): Promise<Stored> {
   const checksumParams = { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' } as const;

@@ -11,7 +11,7 @@ import {
   createWrongRegionFault,
 } from './faults.ts';
 
-/** The longest waits between six tries. On average, a wait is half as long. */
+/** Upper bounds of the delays between six attempts. With jitter, the average delay is half as long. */
 const MAX_WAITS_MS = [400, 800, 1600, 3200, 6400];
 
 /**

@@ -59,14 +59,14 @@ async function putMemberObject(
       return await uploadIfAbsent(target, request, wrapBodyErrors(item, body));
     return await copySealedObject(target, from, request);
   } catch (error) {
-    if (error instanceof OfBody) throw error.cause;
+    if (error instanceof BodyStreamError) throw error.cause;
     throw error === signal.reason ? error : translateMemberError(target, error);
   }
 }
 
 /** Wraps an error thrown by the body stream, so that it is not mistaken for an S3 error. */
-class OfBody extends Error {
-  override readonly name = 'OfBody';
+class BodyStreamError extends Error {
+  override readonly name = 'BodyStreamError';
 }
 
 const wrapBodyErrors = ({ bytes }: Deliverable, body: Body): Body =>
@@ -75,6 +75,6 @@ const wrapBodyErrors = ({ bytes }: Deliverable, body: Body): Body =>
       if (bytes === undefined) yield* body();
       else yield bytes;
     } catch (cause) {
-      throw new OfBody('the body has ended', { cause });
+      throw new BodyStreamError('the body has ended', { cause });
     }
   };

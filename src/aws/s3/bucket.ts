@@ -9,7 +9,7 @@ export interface ObjectLock {
 }
 
 export interface S3VaultOptions {
-  /** Made by `s3Client`, with timeouts and the SDK's retries. */
+  /** Made by `createS3Client`, with timeouts and the SDK's retries. */
   readonly client: S3Client;
   readonly bucket: string;
   /** The vault's folder in the bucket; empty for the whole bucket. Gets a `/` at the end if it has none. */

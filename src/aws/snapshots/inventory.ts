@@ -5,7 +5,7 @@ import { listManualSnapshots, parseAttemptFromTags } from './janitor.ts';
 
 /** A summary of the network's manual RDS snapshots in one Region. */
 export interface SnapshotInventory {
-  /** The ids (`snapshotId`) of the snapshots that are complete. */
+  /** The ids (from `buildSnapshotId`) of the snapshots that are complete. */
   readonly available: ReadonlySet<string>;
   /** The ARNs of the KMS keys that encrypt the snapshots. */
   readonly keys: ReadonlySet<string>;

@@ -19,7 +19,7 @@ import { type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../io/digest.ts';
 import { toTagRecord } from './describe.ts';
 
-/** Error codes without the `Fault` suffix, as `getErrorCode` returns them. */
+/** Error codes without the `Fault` suffix, as `getRdsErrorCode` returns them. */
 const NOT_FOUND_CODES = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
 /** RDS is still working on the snapshot. A later retention run deletes it. */
 const BUSY_CODES = ['InvalidDBSnapshotState', 'InvalidDBClusterSnapshotState'];

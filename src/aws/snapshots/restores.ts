@@ -178,8 +178,8 @@ const getInstanceClass = ({ snapshot: { settings } }: RdsTarget): string => sett
 
 /**
  * "Set the Serverless v2 scaling configuration on the parent DB cluster before creating a Serverless v2 DB instance"
- * (RDS, InvalidDBClusterStateFault). Sets of earlier versions do not have the source's range, and get the widest one
- * that each version of Aurora takes.
+ * (RDS, InvalidDBClusterStateFault). Older sets do not record the source's capacity range, and get the widest range
+ * that every Aurora version accepts.
  */
 function getServerlessScaling(target: RdsTarget): ServerlessV2ScalingConfiguration | undefined {
   const { serverless } = target.snapshot.settings;

@@ -111,7 +111,7 @@ async function downloadDatabase(channel: RequestChannel, path: string): Promise<
     for (let at = 0; at < state.size; ) {
       const position = Buffer.alloc(8);
       position.writeBigUInt64BE(BigInt(at));
-      const chunk = await channel.request(encodeFrame(KIND.read, position), KIND.piece);
+      const chunk = await channel.request(encodeFrame(KIND.read, position), KIND.chunk);
       if (chunk.length === 0) throw channel.end('has sent an incomplete database');
       await file.writeFile(chunk);
       hash.update(chunk);

@@ -55,7 +55,7 @@ export interface VaultDamage {
   /** What is wrong with each entry. */
   readonly entries: readonly string[];
   readonly foundAt: string;
-  /** When the whole state was shipped again. */
+  /** When the damage was repaired by shipping the entire state again. */
   readonly mendedAt?: string;
 }
 

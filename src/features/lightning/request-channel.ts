@@ -72,8 +72,8 @@ export class RequestChannel {
 
   #onFrame({ kind, body }: Frame): void {
     if (kind === KIND.wait) return;
-    if (kind === KIND.knock) {
-      this.#socket.write(encodeFrame(KIND.here));
+    if (kind === KIND.ping) {
+      this.#socket.write(encodeFrame(KIND.pong));
       return;
     }
     const request = this.#pending.shift();
@@ -81,7 +81,7 @@ export class RequestChannel {
     if (kind === request.kind) return request.resolve(body);
     const [message = '', remedy = ''] = body.toString().split('\n');
     if (kind === KIND.refused) return request.reject(new WriteRefused(message, remedy));
-    if (kind === KIND.away) return request.reject(new TargetAway(message, remedy));
+    if (kind === KIND.unavailable) return request.reject(new TargetAway(message, remedy));
     this.#pending.unshift(request);
     throw new RangeError(`an answer of kind ${kind}`);
   }

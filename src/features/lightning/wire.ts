@@ -25,8 +25,8 @@ export const KIND = {
   read: 7,
   /** A chunk of a database for a fresh snapshot. An empty chunk ends the upload. */
   upload: 8,
-  /** The reply to a `knock` ping. */
-  here: 9,
+  /** The reply to a `ping`. */
+  pong: 9,
   /** From now on the node may continue without this replica, and be ahead of it. */
   allowSpool: 10,
   /** The node has stopped spooling, and its database has this version (4 bytes). */
@@ -39,15 +39,15 @@ export const KIND = {
   number: 65,
   /** A JSON document. Never the response to a write. */
   document: 66,
-  piece: 67,
+  chunk: 67,
   /** A heartbeat, sent while a request takes long. */
   wait: 68,
   /** Message, newline, remedy: `WriteRefused`. */
   refused: 69,
   /** Message, newline, remedy: `TargetAway`. */
-  away: 70,
-  /** A ping that checks whether the client is alive. May arrive at any time. */
-  knock: 71,
+  unavailable: 70,
+  /** Checks whether the client is alive. May arrive at any time. */
+  ping: 71,
 } as const;
 
 export interface Frame {

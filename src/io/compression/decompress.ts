@@ -12,7 +12,7 @@ export type Compression = 'none' | 'gzip' | 'zstd';
 /** Small, because decompressors allocate a new buffer for each chunk. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** How many first bytes `detectCompression` needs. */
+/** Number of leading bytes that `detectCompression` needs. */
 export const MAGIC_BYTES = 4;
 
 export function detectCompression(head: Buffer): Compression {

@@ -21,7 +21,7 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
   /** Offset at which the current frame must end, if it has a length prefix. */
   let expectedEnd: number | undefined;
 
-  /** Only the first frame may be empty, and only if it is the last one too. */
+  /** Whether an empty frame was seen. That is allowed only as the stream's single frame. */
   let wasEmpty = false;
 
   async function seekNextFrame(): Promise<boolean> {

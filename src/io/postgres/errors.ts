@@ -63,17 +63,17 @@ export const ObjectRefused = defineError(
     const usual = bySuperuser
       ? 'Install what the server lacks'
       : 'Restore as a superuser: name one as `superuser` next to `url` in the config';
-    const known = MISSING_SERVER_FEATURES.find(({ words }) => words.test(why));
+    const known = MISSING_SERVER_FEATURES.find(({ pattern }) => pattern.test(why));
     return [`${what} cannot be created, but rows need it: ${why}`, `${known?.remedy ?? usual}; ${refused}`];
   },
 );
 
 /** Errors caused by a missing server feature, which superuser permissions would not fix. */
-const MISSING_SERVER_FEATURES: readonly { readonly words: RegExp; readonly remedy: string }[] = [
+const MISSING_SERVER_FEATURES: readonly { readonly pattern: RegExp; readonly remedy: string }[] = [
   {
-    words: /compression method lz4/,
+    pattern: /compression method lz4/,
     remedy:
       'Use a server that was built with lz4: a package of Debian, Ubuntu or postgresql.org, or from version 17 on one of `ledgerhold postgres install`',
   },
-  { words: /^syntax error/, remedy: 'Use a server of the version that the database was captured from, or newer' },
+  { pattern: /^syntax error/, remedy: 'Use a server of the version that the database was captured from, or newer' },
 ];

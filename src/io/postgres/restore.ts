@@ -164,23 +164,23 @@ async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterab
 /** Resolves when a stream accepts more data or has closed. */
 function waitForDrain(stream: Writable): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const done = () => {
-    stream.off('drain', done).off('close', done);
+  const onReady = () => {
+    stream.off('drain', onReady).off('close', onReady);
     resolve();
   };
-  stream.on('drain', done).on('close', done);
+  stream.on('drain', onReady).on('close', onReady);
   return promise;
 }
 
 /** Remedies for refused rows, indexes or constraints. The program's output names the object. */
 const REMEDIES = [
   {
-    words: /permission denied|must be (?:owner|superuser|member)/,
+    pattern: /permission denied|must be (?:owner|superuser|member)/,
     error: DatabaseNotReadable,
     remedy: 'Restore as a superuser, or as the owner of the object in the message.',
   },
   {
-    words: /(?:function|relation|type|operator) .* does not exist/,
+    pattern: /(?:function|relation|type|operator) .* does not exist/,
     error: PostgresToolFailed,
     remedy:
       'A function uses a name without its schema, and search_path does not have that schema. In the original database, run ALTER FUNCTION … SET search_path = …, and back up again.',
@@ -189,7 +189,7 @@ const REMEDIES = [
 
 function createRestoreError(tool: Tool, end: ToolEnd, connection: Connection) {
   const failure = createToolError(tool, end, connection);
-  const known = REMEDIES.find(({ words }) => words.test(end.stderr));
+  const known = REMEDIES.find(({ pattern }) => pattern.test(end.stderr));
   return known === undefined ? failure : new known.error(failure.message, known.remedy);
 }
 

@@ -1,4 +1,4 @@
-/** How a keeper stops its program. */
+/** How a keeper (the wrapper shell that stops a program when this process exits) signals its program. */
 export interface KeeperOptions {
   readonly signal: 'TERM' | 'QUIT';
   /** `group`: the program and all its descendants. */

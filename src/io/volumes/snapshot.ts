@@ -95,7 +95,7 @@ interface ClusterSnapshot extends PendingSnapshot {
 export const fetchVolumeClaim = (name: string, kubectl: Kubectl): Promise<z.infer<typeof Claim>> =>
   kubectl.runJson(['get', 'persistentvolumeclaim', name], Claim);
 
-/** Asks for a snapshot of a volume. Rejects with `KubectlFailed`; `ready` with `VolumeNotReady` too. */
+/** Requests a volume snapshot. Rejects with `KubectlFailed`. Waiting for it may also reject with `VolumeNotReady`. */
 export async function beginVolumeSnapshot(
   { claim, namespace, snapshotClass, readyWithin, attempt }: SnapshotRequest,
   kubectl: Kubectl,

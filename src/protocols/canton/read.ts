@@ -29,7 +29,7 @@ function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleRea
   if (hasOwnRows && other !== undefined)
     throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
   if (other !== undefined) throw new WrongDatabase(`the database belongs to ${other.title}, not to ${title}`);
-  if (hasOwnRows || whenEmpty === 'doubt') return;
+  if (hasOwnRows || whenEmpty === 'allow') return;
   if (![NODE_TABLE, ...marks].some((table) => hasTable(facts, table))) {
     throw new WrongDatabase(`the database has no table of ${title}: it is empty, or belongs to something else`);
   }

@@ -19,8 +19,8 @@ export interface RoleReader {
   readonly marks: readonly string[];
   /** Marker tables of other roles that may also have rows in this role's database. */
   readonly mayHold?: readonly string[];
-  /** `refuse`: an empty database is certainly a mistake. `doubt`: the node may be new. */
-  readonly whenEmpty: 'refuse' | 'doubt';
+  /** `refuse`: an empty database is certainly a mistake. `allow`: the node may be new. */
+  readonly whenEmpty: 'refuse' | 'allow';
   readonly identity: (facts: Facts) => string | null;
   readonly counters: (facts: Facts) => readonly Counter[];
   readonly relations?: (facts: Facts, identity: string | null, counters: readonly Counter[]) => Relations;
@@ -29,7 +29,7 @@ export interface RoleReader {
 export const appReader: RoleReader = {
   title: 'an app of Splice',
   marks: ['store_last_ingested_offsets'],
-  whenEmpty: 'doubt',
+  whenEmpty: 'allow',
   identity: () => null,
   counters: (facts) => [readIngestedOffset(facts)],
   relations: readAppRelations,
@@ -72,7 +72,7 @@ export const sequencerReader: RoleReader = {
 export const ordererReader: RoleReader = {
   title: 'a BFT orderer',
   marks: ['ord_metadata_output_blocks'],
-  whenEmpty: 'doubt',
+  whenEmpty: 'allow',
   identity: () => null,
   counters: readOrdererBlock,
 };

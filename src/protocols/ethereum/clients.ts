@@ -66,7 +66,7 @@ export const isBlockNotFound = ({ code, message }: RpcFailure): boolean =>
   code === -39001 ||
   (/not found|unknown block|method handler crashed/i.test(message) && !isMethodUnavailable({ code, message }));
 
-/** EIP-4444. */
+/** Whether an error means that the node has pruned the block's history (EIP-4444). */
 export const isPruned = ({ code, message }: RpcFailure): boolean =>
   code === 4444 || /pruned history|history (?:has been |is )?pruned/i.test(message);
 

@@ -11,7 +11,7 @@ export interface HistoryExpectation {
   readonly head?: string;
 }
 
-/** A problem of a file as a part of the history. */
+/** A problem with how a file fits into the chain's history, such as a gap before it. */
 export interface HistoryProblem extends ChainProblem {
   readonly file: string;
 }
@@ -92,7 +92,7 @@ function findUncertainHeadProblems({ file, last }: ChainFileReport): HistoryProb
 
 export type ChainStatus = 'proven' | 'violated' | 'unknown';
 
-/** Errors that mean "not certain", and not "wrong". */
+/** Errors that mean the result could not be determined, not that the data is invalid. */
 const UNKNOWN: ReadonlySet<string> = new Set(['HashRuleUnclear', 'ValidatorsUnknown', 'WindowTooLarge']);
 
 export function getChainStatus(problems: readonly ChainProblem[]): ChainStatus {

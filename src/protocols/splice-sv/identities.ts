@@ -45,7 +45,7 @@ interface SvFacts extends IdentitiesFacts {
   readonly synchronizer: string;
 }
 
-/** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
+/** Validates a dump and returns its public facts. The reason passed to `fail` never quotes the body. */
 function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFacts {
   const parsed = IdentitiesResponse.safeParse(parseJsonOrFail(body, fail));
   if (!parsed.success)

@@ -49,7 +49,7 @@ export interface IdentitiesFacts {
   readonly version: string | undefined;
 }
 
-/** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
+/** Validates a dump and returns its public facts. The reason passed to `fail` never quotes the body. */
 export function parseIdentitiesFacts(body: Uint8Array, digest: Digest, fail: (why: string) => never): IdentitiesFacts {
   const dump = parseIdentitiesDump(body, fail);
   const plain = dump.keys.filter((key) => 'keyPair' in key).length;

@@ -12,7 +12,7 @@ export interface Compaction {
   readonly next: number;
 }
 
-/** Folds finished logs into a snapshot, and removes them once it is on stable storage. Resolves to its version. */
+/** Compacts finished logs into a snapshot, and removes them once it is on stable storage. Resolves to its version. */
 export async function compactLogs({ folder, files, next }: Compaction): Promise<number> {
   const unfinished = `${getSnapshotPath(folder, { number: next, version: 0 })}${UNFINISHED_SUFFIX}`;
   const version = rebuildDatabase({ folder, files, to: unfinished, toCommitted: true });

@@ -146,14 +146,14 @@ async function compareVersions(replica: Replica, version: number, spool: string)
     getVersionDelta(stored ?? 0, spooled.first) <= 1 &&
     getVersionDelta(stored ?? 0, spooled.newest) > 0;
   const newest = isSpooled ? spooled.newest : stored;
-  const place = isSpooled ? 'its spool' : 'the replica';
+  const source = isSpooled ? 'its spool' : 'the replica';
   const missing = getVersionDelta(version, newest ?? 0);
   if (missing > 1)
-    return `the database is old: it has version ${version}, and ${place} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
+    return `the database is old: it has version ${version}, and ${source} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
   if (missing >= 0) return undefined;
   // lightningd will not start after this problem, so the replica would otherwise never learn of this version.
   await replica.report({ version });
-  return `the database has version ${version}, and ${place} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
+  return `the database has version ${version}, and ${source} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
 }
 
 /** Rethrows as a plain `Error`: an unreadable spool must block the start, unlike an unreachable replica. */

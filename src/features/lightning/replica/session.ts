@@ -35,7 +35,7 @@ export class Session implements Writer {
   #transfer: Transfer | undefined;
   #lease = 0;
   #isDraining = false;
-  #heard = 0;
+  #framesReceived = 0;
 
   constructor(socket: TLSSocket, ports: SessionPorts) {
     this.#socket = socket;
@@ -56,8 +56,8 @@ export class Session implements Writer {
 
   /** Pings the client, and resolves to whether it answers in time. */
   isAlive(): Promise<boolean> {
-    const heard = this.#heard;
-    this.#socket.write(encodeFrame(KIND.knock));
+    const receivedBefore = this.#framesReceived;
+    this.#socket.write(encodeFrame(KIND.ping));
     return new Promise((resolve) => {
       const end = (isAlive: boolean) => {
         clearInterval(pollTimer);
@@ -66,7 +66,7 @@ export class Session implements Writer {
       const deadline = performance.now() + PING_TIMEOUT_MS;
       const pollTimer = setInterval(() => {
         if (this.#socket.destroyed || performance.now() > deadline) end(false);
-        else if (this.#heard > heard) end(true);
+        else if (this.#framesReceived > receivedBefore) end(true);
       }, 20);
     });
   }
@@ -78,8 +78,8 @@ export class Session implements Writer {
   #onData(chunk: Buffer): void {
     try {
       for (const each of this.#frames.decode(chunk)) {
-        this.#heard += 1;
-        if (each.kind !== KIND.here) this.#waiting.push(each);
+        this.#framesReceived += 1;
+        if (each.kind !== KIND.pong) this.#waiting.push(each);
       }
     } catch {
       // The client speaks another protocol.
@@ -157,7 +157,7 @@ export class Session implements Writer {
 const DONE = encodeFrame(KIND.done);
 
 function encodeErrorFrame(error: unknown): Buffer {
-  const kind = error instanceof WriteRefused ? KIND.refused : KIND.away;
+  const kind = error instanceof WriteRefused ? KIND.refused : KIND.unavailable;
   const remedy = error instanceof LedgerholdError ? error.remedy : 'Look at the replica’s log.';
   return encodeFrame(kind, Buffer.from(`${getErrorMessage(error).replaceAll('\n', ' ')}\n${remedy}`));
 }

@@ -29,7 +29,7 @@ export class Transfer {
   async read(position: number): Promise<Buffer> {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const read = await this.#outgoing?.read(chunk, 0, CHUNK_BYTES, position);
-    return encodeFrame(KIND.piece, chunk.subarray(0, read?.bytesRead ?? 0));
+    return encodeFrame(KIND.chunk, chunk.subarray(0, read?.bytesRead ?? 0));
   }
 
   /** Stores a chunk of an upload. An empty chunk ends the upload, and resets the node's log to that database. */

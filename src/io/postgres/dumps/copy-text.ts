@@ -43,7 +43,7 @@ export interface RowReader {
   hasEnded(): boolean;
 }
 
-/** Values up to this length are scanned faster by a plain loop than by `getItemIndex`. */
+/** Values up to this length are scanned faster by a plain loop than by `indexOf`. */
 const SHORT_SCAN_BYTES = 24;
 
 /** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the chunk. */

@@ -6,7 +6,7 @@ import { type Input, type Parser, refill } from './parser.ts';
  */
 export interface Fields {
   readonly bytes: Buffer;
-  /** Position of the first byte in its stream. */
+  /** Offset of the buffer's first byte in the stream. */
   readonly before: number;
   at: number;
   missing: number;

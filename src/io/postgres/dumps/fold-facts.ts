@@ -93,12 +93,12 @@ const findMissingColumn = ({ queriedColumns: asked, shape }: Fold): string | und
 function createFoldSink(folds: readonly Fold[], columns: readonly string[]): RowSink {
   const fed = folds.map((fold) => ({
     fold,
-    places: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
+    indexes: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)),
   }));
   return {
-    wanted: [...new Set(fed.flatMap(({ places: indexes }) => indexes))].sort((a, b) => a - b),
+    wanted: [...new Set(fed.flatMap(({ indexes }) => indexes))].sort((a, b) => a - b),
     addRow(values) {
-      for (const { fold, places: indexes } of fed) fold.rows.add(values, indexes);
+      for (const { fold, indexes } of fed) fold.rows.add(values, indexes);
     },
   };
 }

@@ -100,12 +100,12 @@ export function predictOmissions(
   const absent = findMissingRoles(entries, replaced, facts);
   return {
     leftOut: [
-      ...absent.filter(({ needed }) => !needed).map(({ told: omission }) => omission),
+      ...absent.filter(({ needed }) => !needed).map(({ omission }) => omission),
       ...leftOut,
       ...findLostOwners(entries, replaced, facts),
       ...findLostSettings(replaced, facts),
     ],
-    missing: [...missing, ...absent.filter(({ needed }) => needed).map(({ told: omission }) => omission)],
+    missing: [...missing, ...absent.filter(({ needed }) => needed).map(({ omission }) => omission)],
   };
 }
 
@@ -179,6 +179,6 @@ function findMissingRoles(
   const absent = [...new Set([...owning, ...granted])].filter((role) => !roles.has(role) && role !== replaced);
   return absent.map((role) => {
     const why = `this server does not have it, but it ${owning.has(role) ? 'owns objects' : 'has permissions'} in the database`;
-    return { told: describeMissingRole(role, why), needed: superuser && owning.has(role) };
+    return { omission: describeMissingRole(role, why), needed: superuser && owning.has(role) };
   });
 }

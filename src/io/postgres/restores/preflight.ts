@@ -9,7 +9,7 @@ import { buildMembershipGrant, type ServerFacts } from '../servers/facts.ts';
 /** `before`: it must exist when the restore begins. `after`: it can be created in the restored database. */
 export type PreflightItem = LeftOut & { readonly when: 'before' | 'after' };
 
-const NO_ANSWER = 'the server could not be asked when the plan was made';
+const NO_ANSWER = 'the server could not be queried when the plan was made';
 
 /**
  * Lists what the operator must do before a restore, or accept as missing, based on a receipt's notes. Older receipts

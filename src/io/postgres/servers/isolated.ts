@@ -30,7 +30,7 @@ export interface IsolatedServer {
   /**
    * Creates the database and restores the dump, as the ordinary role that owns it. If that role cannot create an
    * object that rows need, retries as a superuser and resolves to the reason. `open` restarts the dump. Rejects like
-   * `restoreDump`.
+   * `restoreOpenedDump`.
    */
   restore(
     database: string,

@@ -12,8 +12,8 @@ import type { Session, SqlRow } from './session-port.ts';
 const ARGS = ['-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose'];
 
 /**
- * The line that ends an answer. COPY's text format never has such a line, because it doubles backslashes in data. It is
- * sent with a COPY in csv format, because psql passes only COPY's output on at once.
+ * The line that ends a query's output. COPY's text format never has such a line, because it doubles backslashes in
+ * data. The marker is sent with a COPY in CSV format, because psql flushes only COPY's output immediately.
  */
 const MARK = '"\\."';
 const SEND_MARK = "COPY (SELECT '\\.') TO STDOUT (FORMAT csv);";

@@ -32,7 +32,7 @@ export interface Archive {
 
 interface BaseBackup {
   readonly label: string;
-  /** The first second after its end. */
+  /** The first full second after the backup ended. */
   readonly from: number;
   /** The last WAL segment that the backup needs, and its stop LSN (0 if pgBackRest is too old to report it). */
   readonly stop: string;

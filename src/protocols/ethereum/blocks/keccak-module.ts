@@ -1,6 +1,6 @@
 /*
- * Keccak-f[1600] (FIPS 202, section 3) as a WebAssembly module, written out here so that the state stays in locals and
- * the rounds are straight code: 1.6 times as fast as hash-wasm's, the fastest of the libraries. Its one function is
+ * Keccak-f[1600] (FIPS 202, section 3) as a generated WebAssembly module. The state stays in locals and each round is
+ * straight-line code, which makes it 1.6 times as fast as hash-wasm, the fastest library. It exports one function,
  * `absorb(at, blocks)`, which absorbs `blocks` blocks of 136 bytes at address `at` into the state.
  */
 

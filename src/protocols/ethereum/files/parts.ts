@@ -112,14 +112,14 @@ const BZIP2_HEADER_BYTES = 4;
 /** The `bzip2` program silently accepts an empty stream, so the check is done here. */
 async function* rejectEmptyBzip2Streams(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let before: Uint8Array = Buffer.of();
-  for await (const piece of source) {
-    const bytes = Buffer.concat([before, piece]);
+  for await (const chunk of source) {
+    const bytes = Buffer.concat([before, chunk]);
     const at = bytes.indexOf(EMPTY_BZIP2, BZIP2_HEADER_BYTES);
     if (at !== -1 && detectBlockFileCompression(bytes.subarray(at - BZIP2_HEADER_BYTES, at)) === 'bzip2') {
       throw new CompressionDamaged('bzip2: the data has an empty part');
     }
     before = bytes.subarray(-(EMPTY_BZIP2.length + BZIP2_HEADER_BYTES - 1));
-    yield piece;
+    yield chunk;
   }
 }
 
@@ -172,9 +172,9 @@ async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenera
  * with `OtherForm` if the decompressed content is neither.
  */
 export async function tryReadChecksumFile({ name, pieces }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
-  for (const piece of pieces) await assertReadable(piece, name);
+  for (const path of pieces) await assertReadable(path, name);
   for await (const part of readFileParts(
-    concatStreams(pieces.map((piece) => readStoredBytes(piece, () => {}))),
+    concatStreams(pieces.map((path) => readStoredBytes(path, () => {}))),
     name,
     keccak,
   )) {

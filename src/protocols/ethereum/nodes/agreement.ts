@@ -78,8 +78,8 @@ interface Poll {
   /** The lowest block number on which too few validators agreed; infinite if there is none. */
   getLowestRejected(): number;
   /** The last answer of each validator. */
-  last(): readonly Answer[];
-  rounds(): number;
+  getLastAnswers(): readonly Answer[];
+  countRounds(): number;
 }
 
 async function findAgreementBelowTop(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
@@ -104,7 +104,8 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
       rounds += 1;
       const left = validators.length - excluded.size;
       if (validators.length < needed) throw createTooFewValidatorsError(validators.length, needed);
-      if (rounds > MAX_ROUNDS || left < needed) throw createStalledError({ last: () => [...last.values()] }, bottom);
+      if (rounds > MAX_ROUNDS || left < needed)
+        throw createStalledError({ getLastAnswers: () => [...last.values()] }, bottom);
       const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
       const asked = validators.filter(({ name }) => !excluded.has(name));
@@ -118,8 +119,8 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
       return { end: { number, hash }, agreed, answers };
     },
     getLowestRejected: () => refused,
-    last: () => [...last.values()],
-    rounds: () => rounds,
+    getLastAnswers: () => [...last.values()],
+    countRounds: () => rounds,
   };
 }
 
@@ -196,8 +197,10 @@ function withAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
 function buildEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
-  const others = poll.last().filter(({ validator }) => agreeing.every((each) => each.validator !== validator));
-  return { end, rule, monitor: monitor.name, answers: [...agreeing, ...others], rounds: poll.rounds() };
+  const others = poll
+    .getLastAnswers()
+    .filter(({ validator }) => agreeing.every((each) => each.validator !== validator));
+  return { end, rule, monitor: monitor.name, answers: [...agreeing, ...others], rounds: poll.countRounds() };
 }
 
 /** Config validation cannot detect duplicate validators if their addresses are secrets. */
@@ -207,9 +210,9 @@ const createTooFewValidatorsError = (available: number, needed: number): Consens
     'Give a different node for each validator, or set `agreement` to the number that must agree.',
   );
 
-function createStalledError({ last }: Pick<Poll, 'last'>, bottom: number): ConsensusStalled {
+function createStalledError({ getLastAnswers }: Pick<Poll, 'getLastAnswers'>, bottom: number): ConsensusStalled {
   return new ConsensusStalled(
-    `the validators do not agree on any block from ${bottom} on: ${last().map(describeAnswer).join('; ')}`,
+    `the validators do not agree on any block from ${bottom} on: ${getLastAnswers().map(describeAnswer).join('; ')}`,
     'Check the validators that differ, lack the block or do not answer. Stop at once those that commit blocks on top of an older one. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',
   );
 }

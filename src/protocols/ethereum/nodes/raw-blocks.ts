@@ -80,7 +80,7 @@ async function fetchRange(
   return Array.from({ length: count }, (_, at) => received.get(first + at) ?? new Uint8Array());
 }
 
-/** Makes one request and stores its blocks in `got`. The caller requests the missing ones again. */
+/** Makes one request and stores its blocks in `received`. The caller requests the missing ones again. */
 async function fetchBatch(
   source: BlockSource,
   requested: readonly number[],

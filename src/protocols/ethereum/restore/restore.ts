@@ -14,7 +14,7 @@ export interface ClientShell {
 
 /** The input for the list of manual restore steps. */
 export interface ManualRestore extends ClientShell {
-  /** The network's own genesis, if that of `places` is only for the import. */
+  /** The network's own genesis, if the genesis in the client's paths is only for the import. */
   readonly networkGenesis?: string | undefined;
   readonly files: readonly PlannedChainFile[];
   readonly places: ClientPaths;
@@ -103,7 +103,7 @@ export interface ImportBatch<T> {
 }
 
 /**
- * Groups consecutive files into batches of at most `most` bytes of blocks; a larger file is its own batch. Concatenated
+ * Groups consecutive files into batches of at most `maxBytes` of blocks; a larger file is its own batch. Concatenated
  * block files are valid input, and each import costs a client start and, with geth, a database compaction.
  */
 export function groupImportBatches<T extends { readonly file: { readonly blockBytes: number } }>(

@@ -9,9 +9,9 @@ export interface SealSpan {
   readonly protocol: SealProtocol;
   /** The validators in the headers. Clique lists them only in checkpoints. */
   readonly listed: readonly string[];
-  /** The headers list nobody, and the genesis says that a contract names the validators. */
+  /** The headers list no validators, and the genesis says that a contract selects them. */
   readonly byContract: boolean;
-  /** An epoch begins with one of its blocks. */
+  /** Whether an epoch begins at one of the span's blocks. */
   startsEpoch: boolean;
   /** How many blocks each key has sealed. */
   readonly sealed: Record<string, number>;

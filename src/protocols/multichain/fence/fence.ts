@@ -217,7 +217,7 @@ async function probeUnconfiguredNode(at: string, otherwise: string, ports: NodeP
   return (await isPasswordRequired(at, ports))
     ? {
         state: 'active',
-        text: `a node runs at ${at}; only if \`replaces\` names it, it can be asked whether it may send`,
+        text: `a node runs at ${at}; name it in \`replaces\` to check whether it may send`,
       }
     : { state: 'unknown', text: otherwise };
 }

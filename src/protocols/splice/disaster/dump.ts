@@ -35,7 +35,7 @@ export interface DumpFacts {
 }
 
 /**
- * Streams the migration dump out of a response, byte for byte and in bounded memory. Calls `refuse` if the dump is
+ * Streams the migration dump out of a response, byte for byte and in bounded memory. Calls `fail` if the dump is
  * incomplete or invalid, with a reason that never quotes it. That is known only at the end, so do not commit earlier.
  */
 export async function* extractMigrationDump(

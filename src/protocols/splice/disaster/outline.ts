@@ -27,7 +27,7 @@ export const LONG_STRING_PLACEHOLDER = '~long';
  */
 export class Outline {
   readonly #field: string;
-  readonly #refuse: (why: string) => never;
+  readonly #fail: (why: string) => never;
   #kept = Buffer.alloc(1024 * 1024);
   #size = 0;
   /** Offset in the outline where the current string starts. Undefined outside of strings. */
@@ -40,10 +40,10 @@ export class Outline {
   #isPassing = false;
   #hasPassed = false;
 
-  /** The reason passed to `refuse` never quotes the document. */
-  constructor(field: string, refuse: (why: string) => never) {
+  /** The reason passed to `fail` never quotes the document. */
+  constructor(field: string, fail: (why: string) => never) {
     this.#field = field;
-    this.#refuse = refuse;
+    this.#fail = fail;
   }
 
   /** Consumes a chunk, and returns the parts of it that belong to the field's value. */
@@ -90,7 +90,7 @@ export class Outline {
     if (isOpeningBracket(byte)) this.#depth += 1;
     else if (isClosingBracket(byte)) this.#depth -= 1;
     if (this.#depth === 1 && byte === COLON && this.#name === this.#field) {
-      if (this.#hasPassed) this.#refuse(`it has the field ${this.#field} twice`);
+      if (this.#hasPassed) this.#fail(`it has the field ${this.#field} twice`);
       [this.#isPassing, this.#hasPassed] = [true, true];
     } else if (this.#depth === 0 || (this.#depth === 1 && byte === COMMA)) this.#isPassing = false;
   }
@@ -117,11 +117,11 @@ export class Outline {
 
   #expectBase64(bytes: Uint8Array): void {
     const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
-    if (!/^[A-Za-z0-9+/=]*$/.test(text)) this.#refuse('a long field of it is not Base64');
+    if (!/^[A-Za-z0-9+/=]*$/.test(text)) this.#fail('a long field of it is not Base64');
   }
 
   #grow(by: number): void {
-    if (this.#size + by > MAX_OUTLINE_BYTES) this.#refuse('it has far more fields than a dump');
+    if (this.#size + by > MAX_OUTLINE_BYTES) this.#fail('it has far more fields than a dump');
     const larger = Buffer.alloc(2 * (this.#size + by));
     larger.set(this.#kept.subarray(0, this.#size));
     // Zero the old buffer, because it may contain keys.

@@ -64,7 +64,7 @@ export async function reserveParticipantId(
     try {
       await assertUsable(wanted);
     } catch (error) {
-      // The obstacle may come from the recovery that reserved this name.
+      // If the name is already reserved, that earlier recovery may be why the name is unusable.
       if ((await records.read(record, ReservedId)) === undefined) throw error;
       return undefined;
     }
