@@ -6,9 +6,9 @@ import { sha256 } from '../../src/io/digest.ts';
 
 export interface DestinationUnderTest {
   readonly destination: Destination;
-  /** What lies under a key at the member, as the member itself sees it. */
+  /** Reads an object as the member sees it. */
   held(key: string): Promise<Buffer | undefined>;
-  /** The member itself puts something under a key. */
+  /** Writes an object as the member, bypassing the destination. */
   plant(key: string, bytes: Uint8Array): Promise<void>;
   /** Puts an object into the vault, for destinations that take it from there. */
   provide(key: string, bytes: Uint8Array): Promise<void>;
@@ -16,19 +16,19 @@ export interface DestinationUnderTest {
   cleanup(): Promise<void>;
 }
 
-/** What kind of destination it is, and what a server cannot show, and so is not asked of it. */
+/** The destination's capabilities, which decide the tests that apply. */
 export interface DestinationKind {
-  /** It takes bytes from the vault, and asks for no body. */
+  /** The destination copies from the vault and never requests a body. */
   readonly copies?: boolean;
   readonly readsBack?: boolean;
-  /** No server that can be had knows the condition of a copy. */
+  /** Skips the overwrite tests: no available S3 test server supports conditional copies. */
   readonly overwritesUnseen?: boolean;
 }
 
 const never = AbortSignal.any([]);
 const text = (words: string): Buffer => Buffer.from(words);
 
-/** The same bytes every time, no two blocks alike. */
+/** Deterministic bytes in which no two blocks are equal. */
 const noise = (size: number): Buffer =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));
 
@@ -43,7 +43,7 @@ async function* chunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8
   for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
 }
 
-/** The contract of `Destination` in `src/core/members/delivery.ts`, sentence by sentence. Each test has keys of its own. */
+/** Tests the `Destination` contract in `src/core/members/delivery.ts`. Each test uses its own keys. */
 export function behavesLikeADestination(
   name: string,
   make: () => Promise<DestinationUnderTest>,
@@ -87,7 +87,7 @@ function putsOnce(the: () => DestinationUnderTest): void {
   test('an object that has its bytes with it is put there, and nobody is asked for them', async () => {
     const bytes = text('a document');
     const item: Deliverable = { ...itemOf('put/document', bytes), kind: 'document', bytes };
-    // A folder asks, and is given them by its caller.
+    // A folder destination still requests the body, so the caller must supply it.
     const body = () => chunks(bytes);
     expect((await the().destination.put(item, body, never)).outcome).toBe('written');
     expect(await the().held('put/document')).toEqual(bytes);

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { SetLedger } from '../../src/protocols/ledger.ts';
 import type { SetNode } from '../../src/protocols/node-schema.ts';
 
-/** Holds a ledger whose backups are sets to what config and command line rely on. `sample`: an entry of `nodes`. */
+/** Tests what the config and the CLI require of a set-based ledger. `sample` is an entry of the config's `nodes`. */
 export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const { name, protocol } = ledger;
   const node = () => ledger.node?.parse(sample) as unknown as SetNode;

@@ -5,8 +5,8 @@ import { sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 
 /**
- * Holds a protocol to what the rest relies on. `samples` are facts of a good database of each role that has a database;
- * without a sample a role's reading cannot be tested.
+ * Tests the `Protocol` contract. `samples` holds the facts of a healthy database for each role that has one.
+ * Position reading is not tested for a role without a sample.
  */
 export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Record<string, Facts>>): void {
   describe(`${protocol.name} behaves like a protocol`, () => {
@@ -87,7 +87,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
         const before = protocol.positions.read(role, facts);
         for (const altered of alterations(protocol, facts)) {
           const after = protocol.positions.read(role, altered);
-          // What a database says about other nodes may be missing, but never differs.
+          // Data about other nodes may be missing after the schema change, but must never differ.
           if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
         }
       },

@@ -21,7 +21,7 @@ const MEGABYTE = 1024 * 1024;
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** The same bytes every time, no two blocks alike. */
+/** Deterministic bytes in which no two blocks are equal. */
 const noise = (size: number): Buffer =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));
 
@@ -40,7 +40,7 @@ const all = async (source: AsyncIterable<Uint8Array>): Promise<Buffer> => Buffer
 const keysOf = async (objects: AsyncIterable<StoredObject>): Promise<string[]> =>
   (await gathered(objects)).map(({ key }) => key);
 
-/** The contract of `src/core/vault.ts`, sentence by sentence. Each test has keys of its own; all share one vault. */
+/** Tests the `Vault` contract in `src/core/vault.ts`. All tests share one vault, and each uses its own keys. */
 export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTest>): void {
   describe(`${name} behaves like a vault`, () => {
     let made: VaultUnderTest;

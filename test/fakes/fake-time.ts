@@ -5,7 +5,7 @@ interface Sleeper {
   readonly wake: () => void;
 }
 
-/** A clock and pauses that pass only when a test says so: from one sleeper's waking to the next, in order. */
+/** A fake clock that advances only in `pass`, waking paused callers in order. */
 export class FakeTime implements Clock {
   #now: number;
   readonly #sleepers = new Set<Sleeper>();
@@ -29,7 +29,7 @@ export class FakeTime implements Clock {
     });
   };
 
-  /** Lets everything happen that happens until then. */
+  /** Advances the clock to `until`, and wakes every caller whose pause ends by then. */
   async pass(until: string): Promise<void> {
     const end = Date.parse(until);
     for (;;) {
@@ -44,7 +44,7 @@ export class FakeTime implements Clock {
   }
 }
 
-/** Lets everything run that waits for nothing but its turn. */
+/** Yields to the event loop so that pending callbacks run. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 4; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

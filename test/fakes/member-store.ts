@@ -9,20 +9,20 @@ import {
 } from '../../src/core/members/delivery.ts';
 import type { MemberFault } from '../../src/core/members/members.ts';
 
-/** What a member's store does, once told to. */
+/** A failure mode that a test can set on a member's store. */
 export type StoreFault = 'away' | 'refuses' | 'loses answers' | 'hangs' | 'stuck' | 'slow';
 
 /**
- * A member's store in memory that keeps the contract of `Destination`. `away`: nothing is reached; `refuses`: its policy
- * no longer lets us in; `loses answers`: the object is there, and the caller is told that the line broke; `hangs`: no
- * answer until the caller gives up; `stuck`: none until `release`, whatever the caller does; `slow`: each object takes a while.
+ * An in-memory `Destination` with failure modes. `away`: unreachable. `refuses`: access denied. `loses answers`: stores
+ * the object, but reports a broken connection. `hangs`: blocks until the caller aborts. `stuck`: blocks until
+ * `release`, ignoring aborts. `slow`: delays each object.
  */
 export class MemberStore implements Destination {
   readonly objects = new Map<string, Uint8Array>();
   url: string;
   fault: StoreFault | undefined;
   faults: MemberFault[] = [];
-  /** Whether we may read; like a bucket that we may not list, it says of what is absent the same as of what is closed. */
+  /** Whether reads are allowed. As in a bucket without list permission, denied and missing objects look the same. */
   grantsReads = false;
   /** Keys that were read, in order. */
   readonly keysRead: string[] = [];
@@ -86,7 +86,7 @@ export class MemberStore implements Destination {
     await call.promise;
   }
 
-  /** What is stuck goes on, and answers; or ends with an error. */
+  /** Unblocks the stuck calls, or rejects them with `error`. */
   release(error?: Error): void {
     this.fault = undefined;
     for (const { resolve, reject } of this.held.splice(0)) {

@@ -12,11 +12,11 @@ import { splitIntoBlocks } from '../../src/vault/blocks.ts';
 import { clampRange, readSmallObject } from '../../src/vault/get-small.ts';
 import { checkKey, checkPrefix } from '../../src/vault/keys.ts';
 
-/** A vault in memory that keeps the port's contract, and lets a test damage what lies in it. */
+/** An in-memory `Vault`. Tests can corrupt its contents through `objects`. */
 export class MemoryVault implements Vault, VaultJanitor {
   readonly url = 'memory:';
   readonly objects = new Map<string, Uint8Array>();
-  /** Of every object: tests put them into the map by hand, too. */
+  /** One modification time for all objects, because tests also insert into `objects` directly. */
   readonly modifiedAt = new Date();
 
   async putOnce(key: string, body: Uint8Array): Promise<boolean> {

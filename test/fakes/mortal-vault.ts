@@ -2,12 +2,12 @@ import type { ByteRange, StoredObject, Vault } from '../../src/core/vault.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import type { MemoryVault } from './memory-vault.ts';
 
-/** What ends or fails at the n-th call that a process makes to the vault. */
+/** A failure injected at the n-th vault call of a process. */
 export interface Doom {
   readonly at: number;
-  /** `dies`: nothing of the process happens any more; `fails`: this one call. */
+  /** `dies`: this call and all later ones fail. `fails`: only this call fails. */
   readonly what: 'dies' | 'fails';
-  /** The call has done what it was for, and only its answer is missing. */
+  /** The call takes effect, and only its response is lost. */
   readonly after: boolean;
 }
 

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { identitiesDump, participantId } from '../support/sets/identities.ts';
 
-/** What a validator says of a state that it cannot give, with its status. The names are Splice's own. */
+/** Status and body of a validator's errors for an unavailable data snapshot. The error names are Splice's. */
 export const REFUSALS = {
   pruned: [400, { error: 'UNAVAILABLE_ACS_SNAPSHOT(9,0): the state was pruned' }],
   'not-reached': [429, { error: 'INVALID_ACS_SNAPSHOT_TIMESTAMP(2,0): the timestamp is not clean yet' }],
@@ -24,13 +24,13 @@ export interface SpliceValidator extends Loopback {
 
 interface Behaviour {
   readonly version?: string;
-  /** Answers these first, one after the other. */
+  /** Errors to return for the first requests, in order. */
   readonly refuses?: readonly (keyof typeof REFUSALS)[];
-  /** The body of the answer after them. */
+  /** Writes the response once `refuses` is used up. */
   readonly answer?: (response: ServerResponse) => void;
 }
 
-/** The part of a Splice validator (0.4 to 0.6.1) that gives its state of a past time. */
+/** Starts a fake of the data snapshot API of a Splice validator (0.4 to 0.6.1). */
 export async function startSpliceValidator({
   version = '0.5.18',
   refuses = [],

@@ -5,7 +5,7 @@ import { MemoryVault } from './memory-vault.ts';
 const times = new WeakMap<Uint8Array, Date>();
 let now = Date.parse('2026-11-01T00:00:00Z');
 
-/** Knows when each object was written, as a real store does: other bytes under a key have another time. */
+/** A memory vault with a modification time per object. Replacing an object's bytes changes its time. */
 export class TimedVault extends MemoryVault {
   /** A copy with the same times. */
   static of({ objects }: MemoryVault): TimedVault {

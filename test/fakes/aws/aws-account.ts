@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** All of it may be changed at any time. Keys and secrets by their ARNs. */
+/** Mutable state of a fake KMS and Secrets Manager. Keys and secrets are indexed by ARN. */
 export interface AwsAccount {
   readonly endpoint: string;
   readonly calls: string[];

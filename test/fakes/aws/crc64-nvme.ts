@@ -1,13 +1,13 @@
 const POLYNOMIAL = 0x9a6c9329ac4bc9b5n;
 
-/** For each byte the upper and the lower half of what it adds. */
+/** CRC lookup table: the high and the low 32 bits for each byte value. */
 const TABLE = Uint32Array.from({ length: 512 }, (_, at) => {
   let crc = BigInt(at >> 1);
   for (let bit = 0; bit < 8; bit += 1) crc = (crc & 1n) === 1n ? (crc >> 1n) ^ POLYNOMIAL : crc >> 1n;
   return Number(at % 2 === 0 ? crc >> 32n : crc & 0xffffffffn);
 });
 
-/** CRC-64/NVME as S3 has it: base64 of 8 bytes, the highest first. */
+/** Computes CRC-64/NVME in S3's format: 8 big-endian bytes as base64. */
 export function base64Crc64(body: Uint8Array): string {
   let high = -1;
   let low = -1;

@@ -16,7 +16,7 @@ export interface FaultyS3 {
   readonly memory: S3Memory;
   /** Every request received, in order. */
   readonly log: S3Request[];
-  /** The next `times` requests for `operation` meet `fault`. Several for one operation happen one after the other. */
+  /** Injects `fault` into the next `times` requests for `operation`. Faults for one operation apply in order. */
   plan(operation: Operation, fault: Fault, times?: number): void;
   /** Called with each request before it is answered. */
   onRequest: (request: S3Request) => Promise<void> | void;
@@ -27,7 +27,7 @@ export interface FaultyS3 {
 export async function startFaultyS3(): Promise<FaultyS3> {
   const memory = s3Memory();
   const planned: { operation: Operation; fault: Fault }[] = [];
-  // A client that goes away while it sends has asked for nothing.
+  // A request is ignored if its client disconnects while sending it.
   const server = createServer((incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy()));
   const serve = async (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> => {
     const request = await received(incoming);

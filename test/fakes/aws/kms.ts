@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:cr
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { type JsonOperation, ServiceFault } from '../../support/aws-json.ts';
 
-/** Data keys as KMS gives and opens them, each bound to its encryption context. */
+/** Fakes KMS's GenerateDataKey and Decrypt. Each data key is bound to its encryption context. */
 export function fakeKms(): Readonly<Record<string, JsonOperation>> {
   const master = randomBytes(32);
   const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, toCanonicalBytes(context), 'wrap', 32));

@@ -39,35 +39,35 @@ interface Stored {
   readonly body: Buffer;
   readonly metadata: Readonly<Record<string, string>>;
   readonly modified: Date;
-  /** Base64; if it was stored with it. */
+  /** Base64 checksum, if the upload supplied one. */
   readonly sha256?: string | undefined;
-  /** Said to be so large: of 5 GiB nobody has the bytes. */
+  /** The size to report instead of the body's, so that tests need not allocate 5 GiB. */
   readonly claims?: number;
 }
 
 interface Upload extends Omit<Stored, 'body'> {
   readonly key: string;
   readonly parts: Map<number, Buffer>;
-  /** How it was begun: the request's headers say how it is encrypted. */
+  /** The request that started the upload. Its headers determine the encryption. */
   readonly begun: S3Request;
-  /** The checksum that it was begun with, in lower case. */
+  /** The upload's checksum algorithm, in lower case. */
   readonly algorithm: string | undefined;
 }
 
-/** One bucket, whatever it is called: what S3 promises about objects, without its faults. See `faulty-s3.md`. */
+/** In-memory S3 without fault injection. All bucket names share one object store. See `faulty-s3.md`. */
 export interface S3Memory {
   readonly objects: Map<string, Stored>;
   readonly uploads: Map<string, Upload>;
   readonly bucket: {
     versions: 'Enabled' | 'Suspended' | undefined;
     locks: boolean;
-    /** What is put there without a word of its own is locked for a time. */
+    /** The bucket has a default Object Lock retention. */
     locksByDefault: boolean;
-    /** Its policy demands `If-None-Match`, which ends all CopyObject. */
+    /** The bucket policy requires `If-None-Match`, which makes every CopyObject fail. */
     demandsCondition: boolean;
     /** Whether the caller may list it. */
     lists: boolean;
-    /** Only of an object with more bytes than this a range can be copied: 5 MB at S3. */
+    /** Range copies need a source larger than this many bytes: 5 MB on S3. */
     copiesRangesAbove: number;
   };
   /** Who owns a bucket; by default `OWNER`. */
@@ -196,7 +196,7 @@ const operations: Readonly<Record<Operation, Run>> = {
     const checksums = request.body.toString().match(/<ChecksumCRC64NVME>/g) ?? [];
     if (upload.algorithm === 'crc64nvme' && checksums.length < numbers.length) return refusal(400, 'InvalidRequest');
     const body = Buffer.concat(numbers.map((number) => upload.parts.get(number) ?? Buffer.from('missing')));
-    // Our own rule: the parts are compared one by one, so only several need a sum of the whole.
+    // Stricter than S3: a multi-part upload needs a full-object checksum. A single part was already verified.
     const needed = upload.algorithm === 'crc32' && numbers.length > 1;
     const cited = request.headers['x-amz-checksum-crc32'] ?? (needed ? 'missing' : undefined);
     if (cited !== undefined && cited !== base64Crc(body)) return refusal(400, 'BadDigest');
@@ -245,13 +245,13 @@ function described({ headers }: S3Request): Omit<Stored, 'body'> {
   return { metadata: Object.fromEntries(metadata) as Record<string, string>, modified: new Date(), sha256 };
 }
 
-/** Where the signature covers the body, the digest in it is that of what was sent. */
+/** If the signature covers the body, its digest must match the received bytes. */
 function isAsSigned({ headers, body }: S3Request): boolean {
   const signed = headers['x-amz-content-sha256'] ?? '';
   return !/^[0-9a-f]{64}$/.test(signed) || signed === createHash('sha256').update(body).digest('hex');
 }
 
-/** Where what comes is locked, S3 takes no body without a checksum of its own: the digest in the signature is none. */
+/** With Object Lock, S3 requires a checksum header. The digest in the signature does not count. */
 const isUnchecked = ({ operation, headers }: S3Request): boolean =>
   (operation === 'PutObject' || operation === 'UploadPart') &&
   !Object.keys(headers).some((name) => name === 'content-md5' || name.startsWith('x-amz-checksum-'));
@@ -265,7 +265,7 @@ function isIntact({ operation, headers, body }: S3Request): boolean {
   if (sha256 !== undefined) return sha256 === createHash('sha256').update(body).digest('base64');
   const crc = headers['x-amz-checksum-crc32'];
   if (crc !== undefined) return crc === base64Crc(body);
-  // The digest in the signature is looked at next.
+  // The caller verifies the signature's digest next.
   return /^[0-9a-f]{64}$/.test(headers['x-amz-content-sha256'] ?? '');
 }
 
@@ -277,7 +277,7 @@ function sent(body: Buffer, range: string | undefined): S3Answer {
   return { status: 206, headers, body: body.subarray(Number(from), to === '' ? undefined : Number(to) + 1) };
 }
 
-/** The bytes that a copy is of: whatever their bucket is called, since there is but one. */
+/** Returns the bytes to copy, or an error response. The source's bucket name only matters for the owner check. */
 function copied(memory: Inside, headers: S3Request['headers']): Buffer | S3Answer {
   const [bucket = '', ...path] = (headers['x-amz-copy-source'] ?? '').split('/');
   const owner = headers['x-amz-source-expected-bucket-owner'];

@@ -55,7 +55,7 @@ export function fakeSecretsManager() {
 
   /** A secret made elsewhere, such as by a stack: with no version yet. */
   const addEmpty = (name: string) => secrets.set(name, new Map());
-  /** The same with a first version, as a stack makes it whose template has a value. */
+  /** Adds a secret with a first version, as a stack does if its template has a value. */
   const add = (name: string, value: string) =>
     secrets.set(name, new Map([[randomUUID(), { value, stages: new Set(['AWSCURRENT']) }]]));
   const scheduleDeletion = (name: string) => deleted.add(name);

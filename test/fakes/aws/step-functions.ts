@@ -5,13 +5,13 @@ export type SfnFault = { readonly status: number; readonly type: string } | 'dro
 type Status = 'RUNNING' | 'SUCCEEDED' | 'FAILED' | 'TIMED_OUT' | 'ABORTED' | 'SOMETHING_NEW';
 type Body = Readonly<Record<string, unknown>>;
 
-/** One execution, as the test tells its story. */
+/** A state machine execution whose progress the test controls. */
 export interface FakeExecution {
   readonly arn: string;
   readonly name: string;
   readonly input: string;
   status: Status;
-  /** The state with this name has been entered with this input. */
+  /** Records that the execution entered `state` with this input. */
   enter(state: string, input?: object): void;
   succeed(output: object): void;
   fail(error: string, cause: string): void;
@@ -39,7 +39,7 @@ interface Stored extends FakeExecution {
   ending: Body;
 }
 
-/** Behaves as `step-functions.md` says. The ARNs of the state machines there are; what is listed is of the first. */
+/** Behaves as `step-functions.md` says. Takes the ARNs of all state machines. Listings report the first ARN. */
 export async function fakeStepFunctions(machine: string, ...others: readonly string[]): Promise<FakeStepFunctions> {
   const stored = new Map<string, Stored>();
   const planned: { operation: string; fault: SfnFault }[] = [];

@@ -21,7 +21,7 @@ export interface ParticipantState {
   readonly synchronizers: { synchronizerAlias: string; synchronizerId: string }[];
   /** The newest time of each synchronizer. Absent before Canton 3.6. */
   times?: { synchronizerId: string; recordTime: string }[];
-  /** Canton does not specify whether it names all synchronizers or none, if none is asked for. */
+  /** Whether an unfiltered ledger-end query returns all synchronizers or none. Canton does not specify it. */
   namesAll?: boolean;
 }
 

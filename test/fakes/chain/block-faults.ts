@@ -3,7 +3,7 @@ export interface RpcError {
   readonly message: string;
 }
 
-/** What is answered for one block in place of it. */
+/** A faulty response to return instead of a block. */
 export type BlockFault =
   /** Other bytes; where blocks are shown as JSON also another hash. */
   | { readonly bytes: Uint8Array; readonly hash?: string }
@@ -24,7 +24,7 @@ const ERRORS: Partial<Record<Extract<BlockFault, string>, RpcError>> = {
   'too large': { code: -32003, message: 'response too large' },
 };
 
-/** The answer; undefined: none at all. */
+/** Builds the JSON-RPC response for a fault. Returns undefined if the response is to be omitted. */
 export function faultyBlock(fault: BlockFault, bytes: Uint8Array, prefix: string): object | undefined {
   const hex = (of: Uint8Array) => prefix + Buffer.from(of).toString('hex');
   if (typeof fault === 'object') return 'error' in fault ? fault : { result: hex(fault.bytes) };

@@ -1,6 +1,6 @@
 import { RLP } from '@ethereumjs/rlp';
 
-/** A block as `eth_getBlockByNumber` shows it, decoded by other people's RLP. */
+/** Formats a block as `eth_getBlockByNumber` does. Decodes with a third-party RLP library, not with ours. */
 export function blockJson(bytes: Uint8Array, hash: string, full: boolean): Record<string, unknown> {
   const [header, transactions, ommers, withdrawals] = RLP.decode(bytes) as unknown as [
     Raw[],
@@ -73,7 +73,7 @@ const ACCESS: Field = ['accessList', accesses];
 const SIGNED: readonly Field[] = [q('yParity'), q('r'), q('s')];
 const AUTHORIZATION = named([q('chainId'), ['address', data], q('nonce'), ...SIGNED]);
 
-/** By type; a legacy transaction is of none. */
+/** Fields by transaction type. Legacy transactions have no type. */
 const TRANSACTIONS: Readonly<Record<number, readonly Field[]>> = {
   1: [q('chainId'), q('nonce'), q('gasPrice'), ...CALL, ACCESS, ...SIGNED],
   2: [...FEES, ACCESS, ...SIGNED],

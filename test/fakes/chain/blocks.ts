@@ -5,11 +5,11 @@ import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/b
 
 export interface ChainBlock {
   readonly bytes: Uint8Array;
-  /** By the likeliest rule that its header tells. */
+  /** Computes the block hash with the most likely hash rule for its header. */
   readonly hash: () => string;
 }
 
-/** Blocks by their own numbers. */
+/** Indexes blocks by the number in their header. */
 export async function chainOf(blocks: readonly Uint8Array[]): Promise<ReadonlyMap<number, ChainBlock>> {
   const keccak = await createKeccak256();
   const layout = createBlockLayout();

@@ -8,7 +8,7 @@ export interface Asked {
   readonly params: readonly unknown[];
 }
 
-/** What one call is answered; undefined: nothing at all. */
+/** Creates the handler for one JSON-RPC call. The handler returns undefined to omit the response. */
 export function answersOf(
   dialect: Behaviour,
   blocks: ReadonlyMap<number, ChainBlock>,
@@ -18,7 +18,7 @@ export function answersOf(
 ): (asked: Asked) => object | undefined {
   const at = (number: number): ChainBlock | undefined => (number <= state.head ? blocks.get(number) : undefined);
 
-  /** The number that a parameter names; undefined for one that names none. */
+  /** Resolves a block tag or hex number. Returns undefined for any other parameter. */
   function numberOf(parameter: unknown): number | undefined {
     if (parameter === 'latest') return state.head;
     if (parameter === 'earliest') return 0;

@@ -8,16 +8,16 @@ export interface Behaviour {
     readonly method: string;
     /** Before the hexadecimal digits of an answer. */
     readonly prefix: string;
-    /** Of a parameter; undefined for one that it does not take. */
+    /** Parses the block number parameter. Returns undefined if this client rejects its format. */
     readonly numberOf: (parameter: unknown) => number | undefined;
   };
-  /** For a block that it does not have. */
+  /** The client's response for an unknown block. */
   readonly absent: (number: number) => object;
   /** Does it know the tag `finalized`? */
   readonly tags: boolean;
   readonly noFinalized: RpcError;
   readonly badArgument: RpcError;
-  /** Most calls in a request, and what more of them are answered, in an array or bare. */
+  /** Maximum batch size. Larger batches get `tooMany`, wrapped in an array if `refusesInArray`. */
   readonly items: number;
   readonly tooMany: RpcError;
   readonly refusesInArray: boolean;

@@ -13,7 +13,7 @@ export interface EthereumNodeOptions {
   readonly dialect?: Dialect;
   /** Default: the last block. */
   readonly head?: number;
-  /** Undefined: the chain has no such notion. */
+  /** The finalized block. Undefined for a chain without finality. */
   readonly finalized?: number;
   /** Default: as the dialect’s client says. */
   readonly version?: string;
@@ -22,16 +22,16 @@ export interface EthereumNodeOptions {
   readonly silenceMs?: number;
 }
 
-/** Default: none but the dialect’s own on items. */
+/** Request limits. By default only the dialect's batch size limit applies. */
 export interface Limits {
   readonly items?: number;
-  /** What more items are answered with, instead of the client's own error. */
+  /** HTTP status for an oversized batch, instead of the client's JSON-RPC error. */
   readonly itemsStatus?: number;
   readonly answerBytes?: number;
   readonly requestBytes?: number;
 }
 
-/** What becomes of one HTTP request; `ethereum-node.md` has what each means. */
+/** A fault for one HTTP request. See `ethereum-node.md`. */
 export type CallFault =
   | { readonly status: number; readonly text?: string }
   | { readonly text: string }
@@ -49,9 +49,9 @@ export interface EthereumNode extends AsyncDisposable {
   readonly requests: readonly (readonly Asked[])[];
   setHead(number: number): void;
   setFinalized(number: number | undefined): void;
-  /** What happens to the next requests, in order; then all is well again. */
+  /** Queues one fault for each of the next requests. Later requests succeed. */
   plan(...faults: readonly CallFault[]): void;
-  /** What is answered for one block, `times` times; for ever by default. */
+  /** Returns `fault` instead of block `number`, `times` times. Default: always. */
   spoil(number: number, fault: BlockFault, times?: number): void;
   /** Called before each request is answered, with how many came before it. */
   onRequest(listener: (before: number) => void): void;

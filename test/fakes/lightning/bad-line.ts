@@ -8,7 +8,7 @@ export class BadLine {
   readonly #sockets = new Set<Socket>();
   /** The port of the replica. */
   to = 0;
-  /** What is cut next, once: a request in its middle, or an answer before its first byte. */
+  /** Cuts the connection once: in the middle of the next request, or before the next response. */
   cuts: 'request' | 'answer' | undefined;
 
   private constructor(random: Numbers) {

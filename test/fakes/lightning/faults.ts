@@ -41,11 +41,11 @@ import { type Life, pluginHere, workerHere } from './plugin.ts';
 import { startReplica } from './replica.ts';
 import { SCHEMA } from './statements.ts';
 
-/** What must never happen, counted. */
+/** Counts of invariant violations. All must be 0. */
 export interface Harm {
   /** Changes that were answered with `continue`, and are not in the restored database. */
   lost: number;
-  /** Changes that another one of the same version has replaced, and that are in it. */
+  /** Changes in the restored database that another change with the same version had replaced. */
   replayed: number;
   /** Restored databases that are older than the newest answer. */
   older: number;
@@ -64,12 +64,12 @@ export interface Report {
   readonly harm: Readonly<Harm>;
 }
 
-/** How many faults there are to one that takes long. */
+/** One in this many faults is a slow one. */
 const SELDOM = 25;
 
 interface Running {
   readonly node: ModelNode;
-  /** Has its spool. */
+  /** The node's home folder, which contains its spool. */
   readonly home: string;
   /** What its plugin runs now. */
   worker?: Worker;
@@ -78,7 +78,7 @@ interface Running {
   request?: string;
 }
 
-/** One node with its replica, from the first change to the last restore. Everything follows from the seed. */
+/** Simulates one node and its replica under random faults. The seed determines all choices. */
 export class FaultyLife {
   readonly #random: Numbers;
   readonly #folder = mkdtempSync(join(tmpdir(), 'ledgerhold-faults-'));
@@ -120,8 +120,8 @@ export class FaultyLife {
   }
 
   /**
-   * Lives through this many faults, and at least one restore. With an odd seed the node may go on without its replica. A careless
-   * plugin does not wait for the replica.
+   * Injects this many faults, and restores at least once. With an odd seed the node may continue without its replica.
+   * With `isCareless` the plugin does not wait for the replica.
    */
   static async live(seed: number, faults: number, isCareless = false): Promise<Report> {
     const random = numbers(seed);
@@ -138,7 +138,7 @@ export class FaultyLife {
         seldom.push(['node lost while the replica was away', () => life.#loseNode()]);
       }
       for (let met = 0; met < faults; met += 1) {
-        // Each of the slow ones comes in turn, so that a short run has them all.
+        // Slow faults rotate, so that a short run covers them all.
         const slow = met % SELDOM === SELDOM - 1 ? seldom[Math.floor(met / SELDOM) % seldom.length] : undefined;
         const [name, meet] = slow ?? random.one(often);
         life.#faults[name] = (life.#faults[name] ?? 0) + 1;
@@ -158,7 +158,7 @@ export class FaultyLife {
     return { faults: life.#faults, changes: life.#changes, restores: life.#restores, harm: life.#harm };
   }
 
-  /** Each makes at least one change. */
+  /** Fast faults. Each makes at least one database change. */
   readonly #often: Readonly<Record<string, () => Promise<void>>> = {
     'worker killed': () => this.#changeWhile(() => this.#alice.worker?.kill()),
     'plugin killed': () => this.#changeWhile(() => this.#alice.plugin?.kill()),
@@ -191,7 +191,7 @@ export class FaultyLife {
     },
   };
 
-  /** These take longer. */
+  /** Slow faults. */
   readonly #seldom: Readonly<Record<string, () => Promise<void>>> = {
     'disk full': () => this.#changeOnFullDisk(),
     'second node with the same id': () => this.#startSecondNode(),
@@ -238,7 +238,7 @@ export class FaultyLife {
     await this.#change();
     const ignore = () => {};
     process.on('SIGXFSZ', ignore);
-    // Less than any write has.
+    // The remaining space is too small for any complete record.
     limit(statSync(this.#newestLog()).size + this.#random.below(RECORD_HEADER_BYTES));
     try {
       await this.#changeWhile(() => limit('unlimited'));
@@ -270,7 +270,7 @@ export class FaultyLife {
   async #restoreBesideTheOld(): Promise<void> {
     await this.#change();
     const old = this.#alice;
-    // Who looks away from a spool that is being emptied restores an old state: its page says so.
+    // Wait for the spool to drain: as documented, restoring earlier yields an old state.
     while (this.#spooled(old) > 0) await turn();
     await using connection = await this.#connectRestore();
     this.#lease = await connection.takeOver();
@@ -309,7 +309,7 @@ export class FaultyLife {
     await this.#startReplica();
   }
 
-  /** Its machine is gone, but for the disk with the spool. */
+  /** Loses the node's machine. Only the disk with the spool survives. */
   async #loseNode(): Promise<void> {
     await this.#changeAlone();
     const old = this.#alice;
@@ -318,7 +318,7 @@ export class FaultyLife {
     this.#goOnWith(file);
   }
 
-  /** What is left of a change that was never answered. */
+  /** Appends a partial record to the spool, as an unacknowledged change would leave it. */
   #tearSpool(): void {
     const folder = getSpoolFolder(this.#alice.home, 'alice');
     const statements = packStatements(["INSERT INTO invoices (text) VALUES ('never answered')"]);
@@ -359,7 +359,7 @@ export class FaultyLife {
     return to;
   }
 
-  /** The node is not the right one, and tries to make a change. */
+  /** Tries a change on a stale or duplicate node, and counts a violation if it commits. */
   async #mustStop({ node }: Running): Promise<void> {
     const before = node.version;
     if (!node.isRunning) await node.start();
@@ -457,7 +457,7 @@ export class FaultyLife {
     return connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease });
   }
 
-  /** A fault that still waits for the node does not meet this connection. */
+  /** Connects for a restore, after clearing any pending connection fault. */
   async #connectRestore(): Promise<Replica & AsyncDisposable> {
     this.#line.cuts = undefined;
     const connection = await this.#connect(0);
@@ -468,7 +468,7 @@ export class FaultyLife {
     const key = this.#replicaKey;
     const nodeKey = this.#nodeKey;
     const compactAt = this.#compactAt;
-    // So small that its files often change places.
+    // A small journal, so that its two files rotate often.
     const journalSize = 64 * 1024;
     this.#replica = await startReplica({ folder: this.#replicaFolder, key, nodeKey, compactAt, journalSize });
     this.#line.to = this.#replica.port;
@@ -479,7 +479,7 @@ export class FaultyLife {
     await this.#startReplica();
   }
 
-  /** Goes on with the files as they are at this moment, so nothing is stored or answered that a killed process would not. */
+  /** Simulates a crash: restarts the replica on a copy of its current files, so no shutdown work is kept. */
   async #crashReplica(): Promise<void> {
     this.#line.cutAll();
     const left = `${this.#newFile()}-replica`;
@@ -491,7 +491,7 @@ export class FaultyLife {
     await this.#startReplica();
   }
 
-  /** What is left of a write that was never answered, because its process was killed or the power failed. */
+  /** Writes a partial batch to the journal, as a kill or power failure would leave it. */
   #tearWrite(): void {
     const journals = [0, 1].map((n) => {
       const file = join(this.#replicaFolder, `journal-${n}`);
@@ -515,7 +515,7 @@ export class FaultyLife {
     return getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1);
   }
 
-  /** The folder of a machine. */
+  /** Creates a home folder for a new simulated machine. */
   #newHome(): string {
     const home = `${this.#newFile()}-home`;
     mkdirSync(home);

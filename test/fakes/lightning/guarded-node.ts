@@ -31,21 +31,21 @@ export class GuardedNode implements AsyncDisposable {
     });
   }
 
-  /** `spool`: it may go on without its replica. */
+  /** With `spool` the node may continue without its replica. */
   static async create(spool?: PluginSettings['spool']): Promise<GuardedNode> {
     const guarded = new GuardedNode(spool);
     await guarded.startReplica();
     return guarded;
   }
 
-  /** The newest one. */
+  /** The most recently started plugin. */
   get plugin(): PluginProcess {
     const plugin = this.#plugins.at(-1);
     if (plugin === undefined) throw new Error('the node has not started its plugin');
     return plugin;
   }
 
-  /** At any free port, which the plugin's settings then name. */
+  /** Starts the replica on a free port, and writes that port to the plugin's settings. */
   async startReplica(): Promise<void> {
     const folder = join(this.folder, 'replica');
     this.#replica = await spawnReplica({ folder, key: this.#replicaKey, nodeKey: this.#key, journalSize: 2 ** 20 });

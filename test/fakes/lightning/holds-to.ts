@@ -14,7 +14,7 @@ import { contents } from './contents.ts';
 import { ModelNode } from './node.ts';
 import { databaseAfter, type Request, sessions, whenRecorded } from './recordings.ts';
 
-/** Says yes to everything. */
+/** Starts a plugin that answers `continue` to every write. */
 function yes(): Worker {
   const input = new PassThrough();
   const output = new PassThrough();
@@ -29,7 +29,7 @@ function yes(): Worker {
   return { input, output, ended: ended.promise, kill: () => ended.resolve('killed') };
 }
 
-/** The model counts its own requests, a real node those to other plugins, too. */
+/** Strips the request counter, because a real node also counts its requests to other plugins. */
 const withoutId = (request: string): string => request.replace(/"id":"cln:(\w+)#\d+"/, '"id":"$1"');
 
 const isPragma = ({ params }: Request): boolean => params.writes.every((each) => each.startsWith('PRAGMA'));

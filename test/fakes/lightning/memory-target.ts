@@ -4,10 +4,10 @@ import type { NodeReport, Target, Write } from '../../../src/features/lightning/
 
 /** Keeps writes in memory, by the rules of a replica. */
 export class MemoryTarget implements Target {
-  /** As a replay would play them. */
+  /** The stored writes, in replay order. */
   writes: Write[] = [];
   readonly reports: NodeReport[] = [];
-  /** While it is true, nothing is taken. */
+  /** While true, the target is unavailable and rejects writes. */
   isAway = false;
   readonly ended: Promise<void> = new Promise(() => {});
 

@@ -39,7 +39,7 @@ export class ModelNode {
   #subscriptions: readonly string[] = [];
   /** What the plugin wrote to the log. */
   readonly log: string[] = [];
-  /** Answers to what was not asked, or was answered before. */
+  /** Number of unsolicited or duplicate responses. */
   strays = 0;
   /** The newest version for which the plugin has said `continue`. */
   answered = 0;
@@ -47,7 +47,7 @@ export class ModelNode {
   constructor(options: ModelNodeOptions) {
     this.#options = options;
     this.#database = new DatabaseSync(options.file);
-    // Only a power cut needs it, and no test cuts the power.
+    // Syncing only protects against power loss, which no test simulates.
     this.#database.exec('PRAGMA synchronous = OFF; PRAGMA foreign_keys = ON;');
     this.#version = versionOf(this.#database);
   }
@@ -56,7 +56,7 @@ export class ModelNode {
     return this.#database;
   }
 
-  /** Of the database, so without a change that is not committed. */
+  /** The committed `data_version` of the database. */
   get version(): number {
     return this.#version;
   }
@@ -108,7 +108,7 @@ export class ModelNode {
     }
   }
 
-  /** What some upgrades of the database do between two transactions. It has the version of the change before. */
+  /** Runs a PRAGMA between transactions, as some migrations do. The hook gets the previous change's version. */
   async pragma(statement: string): Promise<void> {
     this.#database.exec(statement);
     await this.#hook(this.version, [statement]);
@@ -121,7 +121,7 @@ export class ModelNode {
     else this.kill();
   }
 
-  /** Ends the node at once, and what it waits for. The plugin finds its line closed, and goes. */
+  /** Kills the node and rejects its pending calls. The plugin exits when its stdin closes. */
   kill(reason = 'the node was killed'): void {
     const plugin = this.#plugin;
     this.#plugin = undefined;

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
-/** What lightningd starts. */
+/** The plugin executable that lightningd starts. */
 export const PLUGIN: string = join(import.meta.dirname, '../../../bin/lightning-plugin.ts');
 
 export interface PluginProcess extends Worker {

@@ -8,10 +8,10 @@ import {
 import { runWorker, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
-/** Of something that a killed process would do next. */
+/** Never settles. Stands for work that a killed process would not finish. */
 const never = (): Promise<never> => new Promise(() => {});
 
-/** Of a worker without a process. */
+/** Lets the I/O of an in-process worker stop when the worker is killed. */
 export interface Life {
   /** Passes a result on, or nothing any more after the worker was killed. */
   readonly unlessKilled: <Result>(result: Promise<Result>) => Promise<Result>;
@@ -23,7 +23,7 @@ interface WorkHere extends Pick<WorkerOptions, 'pause' | 'spooling'> {
   readonly open: (life: Life, report: NodeReport) => Promise<Connection>;
 }
 
-/** A worker of the plugin without a process of its own. Killed, it neither hears, says nor does anything more. */
+/** Runs the plugin's worker in this process. Once killed, the worker does no more I/O. */
 export function workerHere({ open, pause, spooling }: WorkHere): Worker {
   const input = new PassThrough();
   const heard = new PassThrough();

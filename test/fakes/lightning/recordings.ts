@@ -31,5 +31,5 @@ export function sessions(name: string): Request[][] {
   return [...byProcess.values()];
 }
 
-/** The real node's database after all that. */
+/** Reads the real node's database as it was at the end of the recording. */
 export const databaseAfter = (name: string): Buffer => read(`${name}.sqlite3.gz`);

@@ -29,6 +29,6 @@ export async function spawnReplica(options: ReplicaForOne): Promise<ReplicaProce
 if (import.meta.main) {
   const { port } = await startReplica(JSON.parse(process.env['REPLICA'] ?? '') as ReplicaForOne);
   process.stdout.write(`${port}\n`);
-  // Its parent is gone, even if it was killed.
+  // Stdin closes when the parent exits, even if the parent was killed.
   process.stdin.on('end', () => process.exit()).resume();
 }

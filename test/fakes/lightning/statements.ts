@@ -5,5 +5,5 @@ export const SCHEMA: readonly string[] = [
   'CREATE TABLE invoices (id INTEGER PRIMARY KEY, text TEXT)',
 ];
 
-/** Its text has what must not be split or changed. */
+/** An INSERT whose string has a semicolon, a comment marker, a newline and an emoji, which must all survive. */
 export const INVOICE = "INSERT INTO invoices (text) VALUES ('a; b -- c\n\u{1f30a}')";

@@ -19,7 +19,7 @@ export interface Block {
 
 export const makeId = (): string => randomBytes(32).toString('hex');
 
-/** What a series of transactions leaves. There is one asset. */
+/** The ledger state after a series of transactions. Only one asset is modelled. */
 export interface State {
   readonly amounts: Map<string, number>;
   /** By address: how many payments it has received since it last combined them. */

@@ -9,7 +9,7 @@ export interface OwnKey {
   readonly address: string;
 }
 
-/** The key of these 32 bytes in a chain. */
+/** Derives the encoded private key, public key and address of a 32-byte secret in the chain's format. */
 export function keyOf(secret: Buffer, form: AddressFormat): OwnKey {
   const curve = createECDH('secp256k1');
   curve.setPrivateKey(secret);
@@ -21,7 +21,7 @@ export function keyOf(secret: Buffer, form: AddressFormat): OwnKey {
   };
 }
 
-/** What a node makes of the text of a key; undefined for one that it refuses. */
+/** Parses an encoded private key. Returns undefined if a node would reject it. */
 export function readKey(text: string, form: AddressFormat): OwnKey | undefined {
   const secret = unwritten(text, form['private-key-version'], form);
   return secret?.length === 33 && secret[32] === 1 ? keyOf(secret.subarray(0, 32), form) : undefined;

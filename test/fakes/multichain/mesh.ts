@@ -115,7 +115,7 @@ function send(member: Member, action: Action): string {
   return transaction.txid;
 }
 
-/** No pause stops it. */
+/** Auto-combines an address's outputs. As on a real node, pausing does not prevent this. */
 function combine(member: Member): void {
   if (readRuntime(member).autocombinemaxinputs < COMBINE_FROM) return;
   for (const [address, count] of readState(member).outputs) {
@@ -171,7 +171,7 @@ function makeLedgerMethods(self: () => Member, parameters: Chain['parameters']):
     getblock: (height) => {
       const block = self().disk.blocks[Number(height)];
       if (block === undefined) throw new Refusal(-711, 'Block height out of range');
-      // The first one is the miner's own.
+      // The first transaction is the coinbase.
       return { hash: block.hash, tx: [block.hash, ...block.transactions.map(({ txid }) => txid)] };
     },
   };

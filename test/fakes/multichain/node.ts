@@ -17,13 +17,13 @@ import { type Methods, Refusal } from './refusal.ts';
 
 export { Refusal } from './refusal.ts';
 
-/** What a node knows of the chain. Nodes that are given the same one are always level; `mesh.ts` gives each its own. */
+/** A node's view of the chain. Nodes that share one are always in sync. `mesh.ts` gives each node its own. */
 export interface Chain {
   readonly parameters: AddressFormat & { readonly 'chain-name': string; readonly [name: string]: unknown };
   height: number;
   /** Default: made of the height, so that there is one branch. */
   readonly hashAt?: (height: number) => string;
-  /** By address, what it has, and in which block it received that. */
+  /** By address: its balance, and the block in which it was received. */
   readonly balances: Map<string, { readonly block: number; readonly balance: readonly object[] }>;
   permissions: readonly { readonly address: string }[];
   readonly streams: readonly { readonly name: string; readonly createtxid: string }[];
@@ -48,10 +48,10 @@ export interface NodeOptions {
   readonly password: string;
   /** Default: any free one. */
   readonly port?: number;
-  /** What it has from an earlier start. */
+  /** The wallet from an earlier start. */
   readonly wallet?: Map<string, Entry>;
   readonly subscriptions?: Set<string>;
-  /** Of an encrypted wallet, which starts locked. */
+  /** Encrypts the wallet, which then starts locked. */
   readonly passphrase?: string | undefined;
   /** Whether the end of its `wallet.dat` is cut off. */
   readonly isDamaged?: boolean;
@@ -61,17 +61,17 @@ export interface NodeOptions {
   readonly root?: string;
   /** Answers of calls that only read something fixed, by method. */
   readonly fixed?: Readonly<Record<string, unknown>>;
-  /** Calls that it takes besides, or answers differently, by method; `peers.ts` has some. */
+  /** Additional or overriding RPC methods, such as those in `peers.ts`. */
   readonly also?: Methods;
   /** Called before each call is done; throws a `Refusal` in its place, or changes the wallet. */
   readonly before?: (method: string, params: readonly unknown[]) => void;
-  /** Whether the node has no room for the request that comes. */
+  /** If true, the request gets HTTP 503, as when the node's work queue is full. */
   readonly isBusy?: () => boolean;
   /** Whether nobody answers, as if the node were stopped. */
   readonly isAway?: () => boolean;
 }
 
-/** A stand-in for `multichaind`: its wallet over JSON-RPC, as a real one was recorded. README.md says what it does not do. */
+/** A mock `multichaind` that serves its wallet over JSON-RPC, based on recordings. README.md lists its limits. */
 export interface StandIn extends AsyncDisposable {
   readonly origin: string;
   readonly wallet: ReadonlyMap<string, Entry>;
@@ -79,7 +79,7 @@ export interface StandIn extends AsyncDisposable {
   readonly calls: ReadonlyMap<string, number>;
   put(entry: Entry): void;
   answer(method: string, ...params: readonly unknown[]): unknown;
-  /** The same for the stand-in's own use: not counted, and never refused for the state of the wallet. */
+  /** Calls a method internally: the call is not counted, and ignores a locked or damaged wallet. */
   peek(method: string): unknown;
 }
 
@@ -259,7 +259,7 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       if (keys.includes(undefined)) throw new Refusal(-5, 'Invalid private key encoding');
       if (typeof scans === 'string') throw new Refusal(-8, 'Invalid rescan');
       const fresh = keys.flatMap((key) => (key && wallet.get(key.address)?.key === undefined ? [key] : []));
-      // Success, and no rescan, whatever was asked for.
+      // If all keys are already known, a real node reports success and skips the requested rescan.
       if (fresh.length === 0) return;
       for (const key of fresh) {
         const known = wallet.get(key.address);
@@ -352,7 +352,7 @@ function dumpOf(wallet: readonly Entry[], height: number): string {
   return `${head}${lines.join('')}\n# End of dump\n`;
 }
 
-/** What `backupwallet` copies: its first record has its length. */
+/** Builds the file that `backupwallet` copies. Its first record holds the file's length. */
 function walletFileOf(wallet: readonly Entry[]): Buffer {
   const records = Buffer.from(`${' '.repeat(512)}${wallet.map(({ key }) => key?.text ?? '').join()}`);
   const head = Buffer.from('\0\0\0\0\x0d\x04\x0cwalletdbsize\0\0\0\0', 'latin1');

@@ -10,13 +10,13 @@ const TASKS = {
 } as const;
 type Task = keyof typeof TASKS;
 
-/** `pause` and `resume` with what they do not refuse, and what `getinfo` says of them. */
+/** Implements `pause` and `resume` with a real node's lenient parsing, and their flags in `getinfo`. */
 export function pausing(): { readonly methods: Methods; readonly shown: () => Readonly<Record<string, boolean>> } {
   const paused = new Set<Task>();
   const named = (text: unknown): Task[] => {
     if (typeof text !== 'string')
       throw new Refusal(-1, `value is type ${Array.isArray(text) ? 'array' : 'int'}, expected str`);
-    // A short word is passed over, and the beginning of a name is enough.
+    // Words of up to four characters are ignored, and a prefix of a task name matches.
     const words = text.split(',').filter((word) => word.length > 4);
     const tasks = words.map((word) => (Object.keys(TASKS) as Task[]).find((task) => task.startsWith(word)));
     const known = tasks.flatMap((task) => task ?? []);

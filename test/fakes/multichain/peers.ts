@@ -51,7 +51,7 @@ export function makePeers(chain: Chain): Peers {
             inbound: true,
             ...(chain.parameters['anyone-can-connect'] === true && { handshakelocal: null, handshake: null }),
           })),
-      // Asks nobody whether another node has spent it: that shows in a block.
+      // Does not check for double spends: `mine` detects them.
       sendassetfrom: (from) => {
         const entry = self().wallet.get(String(from));
         if (entry?.key === undefined)

@@ -109,7 +109,7 @@ function firstDifference(one: string, other: string): string {
   return `${one.slice(Math.max(0, at - 80), at + 80)} ≠ ${other.slice(Math.max(0, at - 80), at + 80)}`;
 }
 
-/** Texts of help, and forms of calls that nothing of ours makes. */
+/** Recordings to skip: help texts, and call forms that Ledgerhold never uses. */
 const LEFT_OUT =
   /^(?:proto\.too_many_params|.*\.noparams|getmultibalances$|validateaddress\.privkey|listpermissions\.a|.*peer_of_source|importwallet\.|.*redeemscript|.*after_hex|.*liststreamitems|.*getpeerinfo)/;
 

@@ -25,7 +25,7 @@ export interface Block {
   readonly transactions: readonly Transaction[];
   /** The validators in the header. */
   readonly listed: readonly string[];
-  /** Those who committed it. */
+  /** The validators whose commit seals the block has. */
   readonly signers: readonly string[];
 }
 

@@ -24,7 +24,7 @@ export interface Exit {
   readonly stderr?: string;
 }
 
-/** What all processes of the stand-in share. */
+/** State shared by all processes of the mock GoQuorum. */
 export interface Machine {
   /** In the order of their starts. */
   readonly nodes: RunningNode[];
@@ -62,10 +62,10 @@ const OPTIONS = Object.fromEntries([
 ]);
 type Flags = Readonly<Record<string, string | undefined>>;
 
-/** What `import` always expects of legacy IBFT, and a node unless an option says otherwise. */
+/** Legacy IBFT block period in seconds. `import` always uses it, and a node does unless an option overrides it. */
 const DEFAULT_PERIOD = 5;
 
-/** Runs one command line of GoQuorum. An option that the stand-in does not know is an error. */
+/** Runs one GoQuorum command line. An option that the mock does not know is an error. */
 export async function runCommand(machine: Machine, { args, cwd, terminated }: Invocation): Promise<Exit> {
   try {
     const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });

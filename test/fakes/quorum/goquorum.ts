@@ -17,7 +17,7 @@ export interface GoQuorumStandIn extends AsyncDisposable {
   readonly tick: () => Promise<void>;
 }
 
-/** A stand-in for GoQuorum whose nodes run in this process, in virtual time. Specified in `goquorum.md`. */
+/** Starts a mock GoQuorum whose nodes run in this process, in virtual time. Specified in `goquorum.md`. */
 export async function startGoQuorumStandIn(): Promise<GoQuorumStandIn> {
   const machine: Machine = { nodes: [], now: Math.floor(Date.now() / 1000) };
   const server = await serveTcp((socket) => void serveProcess(machine, socket));
@@ -40,7 +40,7 @@ export async function startGoQuorumStandIn(): Promise<GoQuorumStandIn> {
   };
 }
 
-/** Hands its command line to this process, and ends as told. In Bash, because the stories start it hundreds of times. */
+/** Builds a script that forwards its command line to this process. Bash, because stories start it hundreds of times. */
 const buildProgram = (port: number): string => `#!/usr/bin/env bash
 exec 3<>/dev/tcp/127.0.0.1/${port}
 trap 'echo >&3' TERM

@@ -76,7 +76,7 @@ export function resolveSettings({ qbft, ibft, transitions = [] }: ChainConfig, n
 export const resolvePeriod = ({ config, defaultPeriod }: Rules, number: number): bigint =>
   BigInt(resolveSettings(config, number).blockperiodseconds ?? defaultPeriod);
 
-/** Those who commit the block after `parent`. Nobody votes. */
+/** Returns the validators for the block after `parent`. Voting is not modelled. */
 export function resolveValidators(rules: Rules, genesis: Block, parent: ExecutedBlock): readonly string[] {
   const { validatorcontractaddress: contract, validators } = resolveSettings(rules.config, parent.number);
   if (contract === undefined) return validators ?? genesis.listed;

@@ -4,7 +4,7 @@ import type { RaftService } from './raft-state.ts';
 import { type Rules, resolveValidators } from './rules.ts';
 import { readAccount } from './state.ts';
 
-/** A process of the stand-in that runs as a node. */
+/** A mock GoQuorum process that runs as a node. */
 export interface RunningNode {
   readonly datadir: string;
   readonly url: string;

@@ -99,7 +99,7 @@ export const copyCalls: Handlers = {
 
 const sharedWith = (world: World, arn = ''): string[] => [...(world.shared.get(arn) ?? [])].sort();
 
-/** Of the account and Region that an ARN names; a bare name is of this one. */
+/** Returns the RDS state of the ARN's account and Region. A plain identifier refers to `world` itself. */
 function worldOf(world: World, arn: string, code: string): World {
   const [, , , region, account] = arn.split(':');
   if (region === undefined || (region === world.region && account === world.account)) return world;

@@ -234,7 +234,7 @@ function bringInstances(world: World, cluster: DBCluster): void {
   }
 }
 
-/** What a caller says of a new instance. */
+/** Reads the settings of a new instance from the request. */
 function asAsked(params: Params): DBInstance {
   const subnets = optional(params, 'DBSubnetGroupName');
   const parameters = optional(params, 'DBParameterGroupName');

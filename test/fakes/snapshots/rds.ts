@@ -10,11 +10,11 @@ export interface Called {
   readonly action: string;
   readonly params: Params;
   readonly at: Date;
-  /** The code of its refusal. */
+  /** The error code, if the call failed. */
   refused?: string;
 }
 
-/** What happens to a call instead, or besides: a refusal, or an answer that is lost on the way. */
+/** An injected fault: an error instead of the call, or a response that is lost after the call took effect. */
 export type Fault = { readonly code: string; readonly status?: number } | 'answer lost';
 
 export interface FakeRdsProps {
@@ -73,11 +73,11 @@ export function fakeRds({ now, account = '111111111111', region = 'eu-central-1'
     world,
     log,
     call,
-    /** What to do to each call; none by default. */
+    /** Sets the function that picks a fault for each call. Default: no faults. */
     onCall: (fault: (call: Called) => Fault | undefined) => void (state.fault = fault),
     /** The SDK's client, with no network between. */
     client: (more: RDSClientConfig = {}) => client({ requestHandler: requestHandler(call) as never, ...more }),
-    /** The same over HTTP. */
+    /** Serves the fake over HTTP, and returns the server with an SDK client for it. */
     serve: async (more: RDSClientConfig = {}) => {
       const server = await served(call);
       return Object.assign(server, { client: client({ endpoint: server.origin, ...more }) });

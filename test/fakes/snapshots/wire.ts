@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { bodyOf, serve } from '../../support/loopback.ts';
 
-/** What a call says, or what it answers: strings, lists, and objects of them. */
+/** A value in a request or response: a string, or a list or object of values. */
 export type Value = string | readonly Value[] | { readonly [name: string]: Value };
 export type Params = Readonly<Record<string, Value>>;
-/** As the SDK's types have it. */
+/** A response in the shape of the SDK's output types. */
 export type Answer = Readonly<Record<string, unknown>>;
 
 /** Refuses a call as the service does. */
@@ -18,10 +18,10 @@ export class Refusal extends Error {
   }
 }
 
-/** The effect is there and its answer is not: the connection ends first. */
+/** The call took effect, but the connection closes before the response is sent. */
 export class AnswerLost extends Error {}
 
-/** What stands around each item of a list; a list of any other name is a mistake in the fake. */
+/** The XML element name for the items of each list. Encoding an unknown list throws. */
 const ITEMS: Readonly<Record<string, string>> = {
   DBSnapshots: 'DBSnapshot',
   DBClusterSnapshots: 'DBClusterSnapshot',
@@ -106,7 +106,7 @@ function element(name: string, value: unknown): string {
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
 
-/** Answers one call. Rejects with `AnswerLost` if there is nothing to be heard. */
+/** Handles one API call. Rejects with `AnswerLost` to drop the response. */
 export type Call = (action: string, params: Params) => Promise<Answer>;
 
 async function respond(call: Call, body: string): Promise<{ status: number; text: string }> {
@@ -120,7 +120,7 @@ async function respond(call: Call, body: string): Promise<{ status: number; text
   }
 }
 
-/** Over HTTP on this machine. */
+/** Serves the calls over HTTP on loopback. */
 export const served = (call: Call) =>
   serve(async (request, response) => {
     try {
@@ -132,7 +132,7 @@ export const served = (call: Call) =>
     }
   });
 
-/** For the SDK's client, without a network: its own writing and reading, retries and errors all the same. */
+/** An SDK request handler that skips the network. The SDK's serialization, retries and error mapping still run. */
 export const requestHandler = (call: Call) => ({
   handle: async ({ body }: { body: string }) => {
     try {

@@ -1,7 +1,7 @@
 import type { DBCluster, DBClusterSnapshot, DBInstance, DBSnapshot } from '@aws-sdk/client-rds';
 import { type Answer, type Params, Refusal } from './wire.ts';
 
-/** What a thing's status is so many seconds after it was made. `percent`: of a snapshot. */
+/** Maps a resource's age in seconds to its status. `percent` is a snapshot's progress. */
 export type Course = (seconds: number) => { readonly status: string; readonly percent?: number };
 
 interface Living<Shape> {
@@ -16,7 +16,7 @@ export type ClusterSnapshot = Living<DBClusterSnapshot>;
 export type Instance = Living<DBInstance>;
 export type Cluster = Living<DBCluster>;
 
-/** What a test sees and changes at will. Identifiers are in lower case. */
+/** The mutable state of the fake RDS for one account and Region. Identifiers are in lower case. */
 export interface World {
   readonly now: () => Date;
   readonly account: string;
@@ -27,7 +27,7 @@ export interface World {
   readonly retained: Map<string, (Instance | Cluster) & { readonly name: string; readonly deletedAt: number }>;
   readonly snapshots: Map<string, Snapshot>;
   readonly clusterSnapshots: Map<string, ClusterSnapshot>;
-  /** Manual snapshots of instances, and as many of clusters. */
+  /** Maximum number of manual snapshots, counted separately for instances and clusters. */
   quota: number;
   /** ARNs of keys that are disabled: nothing can be made or copied with them. */
   readonly disabledKeys: Set<string>;
@@ -39,14 +39,14 @@ export interface World {
   readonly shared: Map<string, ReadonlySet<string>>;
   /** Other accounts and Regions, from which this one may copy. */
   readonly elsewhere: World[];
-  /** How the next snapshots go; default: available after 120 s. */
+  /** Chooses the lifecycle of each new snapshot. Default: available after 120 s. */
   course: (id: string) => Course;
 }
 
 export type Handler = (params: Params, world: World) => Answer;
 export type Handlers = Readonly<Record<string, Handler>>;
 
-/** Available after so many seconds, by even steps. */
+/** A lifecycle that progresses linearly, and is available after `seconds`. */
 export const availableAfter =
   (seconds: number): Course =>
   (passed) =>
@@ -54,12 +54,12 @@ export const availableAfter =
       ? { status: 'available', percent: 100 }
       : { status: 'creating', percent: Math.floor((100 * passed) / seconds) };
 
-/** The same for ever. */
+/** A lifecycle whose status never changes. */
 export const always =
   (status: string, percent = 0): Course =>
   () => ({ status, percent });
 
-/** One status until some seconds have passed, then another course from there. */
+/** A lifecycle that has `status` for `seconds`, and then follows `then`. */
 export const until =
   (seconds: number, status: string, then: Course): Course =>
   (passed) =>
@@ -74,7 +74,7 @@ export const text = (params: Params, name: string): string => {
   throw new Refusal('MissingParameter', `The request must contain the parameter ${name}.`);
 };
 
-/** Identifiers are kept in lower case, and an ARN ends in one. */
+/** Reads an identifier in lower case. The parameter may also be an ARN, which ends in the identifier. */
 export const idIn = (params: Params, name: string): string => text(params, name).toLowerCase().split(':').at(-1) ?? '';
 
 export const arn = ({ region, account }: World, kind: string, id: string): string =>
@@ -92,7 +92,7 @@ export function found<T>(map: ReadonlyMap<string, T>, id: string, code: string, 
   throw new Refusal(code, `${what} ${id} not found.`, 404);
 }
 
-/** As the service takes names: a letter first, then letters, digits and hyphens, no two in a row and none last. */
+/** RDS's naming rule: a letter, then letters, digits and single hyphens, with no hyphen at the end. */
 export function refuseBadName(id: string, longest = 255): void {
   if (/^[a-z](?:-?[a-z0-9])*$/.test(id) && id.length <= longest) return;
   throw new Refusal('InvalidParameterValue', `The parameter ${id} is not a valid identifier.`);
@@ -103,7 +103,7 @@ export function refuseDisabledKey(world: World, key: string | undefined): void {
   throw new Refusal('KMSKeyNotAccessibleFault', `The KMS key ${key} is disabled.`);
 }
 
-/** At most 100 in a page; a marker is the number of the next. */
+/** Returns one page, of 100 records by default. The marker is the index of the next record. */
 export function page<T>(all: readonly T[], params: Params): { readonly some: readonly T[]; readonly Marker?: string } {
   const from = Number(params['Marker'] ?? 0);
   const most = Number(params['MaxRecords'] ?? 100);

@@ -10,7 +10,7 @@ interface FakeVolume {
   readonly type?: string;
 }
 
-/** What `DescribeSnapshots` says at one look. */
+/** A snapshot's status in one `DescribeSnapshots` response. */
 interface Look {
   readonly status: string;
   readonly progress?: string;
@@ -20,11 +20,11 @@ interface Look {
 export interface FakeSnapshot {
   readonly volume: string;
   readonly tags: Readonly<Record<string, string>>;
-  /** What is still to come. The last one stays. */
+  /** The statuses for the next polls, in order. The last one repeats. */
   readonly course: Look[];
 }
 
-/** Volumes and snapshots of EC2 in one Region, as its API tells them. */
+/** Fakes EC2's volume and snapshot API for one Region. */
 export function fakeEc2() {
   const volumes = new Map<string, FakeVolume>();
   const snapshots = new Map<string, FakeSnapshot>();
@@ -37,7 +37,7 @@ export function fakeEc2() {
     log,
     /** The volume from which every instance boots. */
     boot: 'vol-00000000',
-    /** How the next snapshots go on, look by look. */
+    /** The statuses that new snapshots report, one per poll. */
     course: [{ status: 'completed', progress: '100%' }] as readonly Look[],
     /** The code with which a call is refused; undefined if it is not. */
     refuse: (_action: string, _params: Params): string | undefined => undefined,
@@ -109,7 +109,7 @@ export function fakeEc2() {
     }
   };
   return Object.assign(world, {
-    /** For a client without a network. */
+    /** SDK client config that calls the fake without a network. */
     config: {
       credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
       requestHandler: {
@@ -120,7 +120,7 @@ export function fakeEc2() {
         },
       },
     } as unknown as EC2ClientConfig,
-    /** Over HTTP on this machine. */
+    /** Serves the fake over HTTP on loopback. */
     serve: (): Promise<Loopback> =>
       serve(async (request, response) => {
         const { status, text } = answer(await bodyOf(request));

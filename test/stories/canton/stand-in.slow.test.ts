@@ -35,7 +35,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   const setPassword = (role: ToyRole) =>
     runSql(role, 'postgres', `ALTER ROLE canton PASSWORD '${network.server(role).password}'`);
 
-  /** Leaves the server as a new one is: without the database and its owner. */
+  /** Drops the database and its owner, so that the server looks new. */
   async function loseServer(role: ToyRole): Promise<void> {
     await network.lose(role);
     await runSql(role, 'postgres', 'DROP ROLE canton');

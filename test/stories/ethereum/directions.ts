@@ -63,7 +63,7 @@ export async function rejoinNetwork(network: Network, operator: Operator, printe
 
 export interface Remains {
   readonly restored: readonly Node[];
-  /** Nodes that have kept their disks, the highest first. Unless they run, the operator must be sent to find them. */
+  /** Nodes that kept their disks, highest block first. Stopped ones are used only if the directions ask for them. */
   readonly survivors: readonly Node[];
 }
 
@@ -142,7 +142,7 @@ function listBftActions(network: Network, operator: Operator, { restored, surviv
     await start(node, false);
   }
 
-  /** By a command if one is printed, else by a restart. */
+  /** Starts block production with the printed command, or by a restart if there is none. */
   async function startSealing(command: string): Promise<void> {
     await catchUp(network);
     for (const node of started)

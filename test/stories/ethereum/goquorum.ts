@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import type { Consensus, Driver } from './driver.ts';
 
-/** Set by an option, as legacy IBFT has it. It is neither GoQuorum's default of 5 nor the least period of 1. */
+/** Legacy IBFT takes its period from an option. 2 differs from both GoQuorum's default (5) and the minimum (1). */
 export const IBFT_PERIOD_SECONDS = 2;
 
 const CONSENSUS_ARGS: Readonly<Record<Consensus, readonly string[]>> = {
@@ -10,7 +10,7 @@ const CONSENSUS_ARGS: Readonly<Record<Consensus, readonly string[]>> = {
   raft: ['--raft'],
 };
 
-/** Drives GoQuorum, or the stand-in that has its command line. */
+/** Drives GoQuorum, or the mock that has the same command line. */
 export function createGoQuorumDriver(binary: string): Driver {
   return {
     client: 'quorum',

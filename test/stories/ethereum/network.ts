@@ -29,11 +29,11 @@ export interface Network extends AsyncDisposable {
   readonly driver: Driver;
   readonly clock: Clock;
   readonly nodes: readonly [Node, Node, Node];
-  /** What `expectOneLedger` requires. */
+  /** The confirmed payments that `expectOneLedger` requires on every node. */
   readonly payments: Payment[];
   /** Polls until `probe` gives neither undefined, null nor false. */
   waitUntil<T>(what: string, probe: () => Promise<T | undefined | null | false>): Promise<T>;
-  /** Until the nodes have a block of this number. Default: the running ones. */
+  /** Waits until the nodes have this block. Default: all running nodes. */
   waitForBlock(number: number, nodes?: readonly Node[]): Promise<void>;
   /** Sends a transaction, and waits until that node confirms it. Default: a payment. */
   send(node: Node, call?: { readonly to: string; readonly data: string }): Promise<Payment>;

@@ -21,7 +21,7 @@ export interface Node extends NodeSetup {
   readBlock(number: number): Promise<Block>;
   /** Creates an empty chain. */
   init(): Promise<void>;
-  /** Puts in place what no chain file has: the node's key and its list of peers. */
+  /** Writes the node's key and its list of peers, which chain files do not contain. */
   installFiles(peers: readonly Node[]): Promise<void>;
   /** Resolves when the node answers. */
   start(options?: StartOptions): Promise<void>;

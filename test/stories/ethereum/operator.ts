@@ -23,7 +23,7 @@ export interface Operator {
   plan(...args: readonly string[]): Promise<{ readonly file: string; readonly text: string }>;
   /** Plans, runs the printed `restore apply`, and puts key and peers in place. Resolves to what `apply` printed. */
   restore(node: Node, ...planArgs: readonly string[]): Promise<string>;
-  /** The same with the plan's steps by hand. Resolves to what `plan` printed. */
+  /** Like `restore`, but runs the plan's manual steps. Resolves to what `plan` printed. */
   restoreByHand(node: Node): Promise<string>;
 }
 

@@ -31,7 +31,7 @@ export async function playStory(story: Story, driver: Driver, clock: Clock): Pro
   }
 }
 
-/** Each story ends alike: the network takes a payment, all nodes have one ledger, and it is backed up and proven. */
+/** Plays a story, then checks that the network takes a payment, has one ledger, and can be backed up and verified. */
 async function playOnce({ spec, play }: Story, driver: Driver, clock: Clock): Promise<void> {
   await using network = await startNetwork(driver, clock, spec);
   const operator = await createOperator(network);

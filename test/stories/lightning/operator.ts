@@ -5,12 +5,12 @@ import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 
-/** Of lightningd and of the commands: a PATH that has this Node.js, as `setup` prints it for the service. */
+/** Environment for lightningd and the commands: a PATH with this Node.js, as `setup` prints it for the service. */
 export const SERVICE_ENV = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
 
 const HOUR_MS = 3_600_000;
 
-/** Somebody who has a replica and a vault, and types what the manual and the commands say. Each machine is a folder. */
+/** Simulates an operator who follows the manual and the printed directions. Each machine is a folder. */
 export class Operator implements AsyncDisposable {
   readonly #root: string = mkdtempSync(join(tmpdir(), 'ln-'));
   readonly #replicaFolder: string = join(this.#root, 'replica');
@@ -37,7 +37,7 @@ export class Operator implements AsyncDisposable {
     return join(this.#root, machine);
   }
 
-  /** Types a command as it was printed, but for the address of the vault. */
+  /** Runs a printed command, filling in only the vault's address. */
   type(command: string): Promise<CliResult> {
     const [program, ...args] = command.replace('--vault URL', '--vault vault').split(' ');
     if (program !== 'ledgerhold') throw new Error(`not a command of ours: ${command}`);
@@ -52,7 +52,7 @@ export class Operator implements AsyncDisposable {
     return this.type(`ledgerhold lightning ${command} -- --lightning-dir=${this.dir(machine)} --regtest`);
   }
 
-  /** The same, and resolves to its JSON. */
+  /** Like `run` with `--json`. Resolves to the parsed output. */
   async query(machine: string, command: string): Promise<Record<string, unknown>> {
     return (await this.run(machine, `${command} --json`)).json();
   }
@@ -93,7 +93,7 @@ export class Operator implements AsyncDisposable {
   /** Does what `restore` has printed, up to the start of lightningd. Throws if a command fails. */
   async follow(machine: string, { stdout }: CliResult): Promise<void> {
     for (const step of stdout.slice(stdout.search(/^ {2}1\. /m)).split('\n')) {
-      // Of the steps for a disk that can still be read.
+      // Skips the step that applies only if the old disk is still readable.
       if (step.includes('lightning snapshot')) continue;
       const [, foreign] = /(\S+) is the secret of .*Move it to another folder/.exec(step) ?? [];
       if (foreign !== undefined) renameSync(foreign, join(this.dir(machine), 'foreign-secret'));
@@ -104,7 +104,7 @@ export class Operator implements AsyncDisposable {
     }
   }
 
-  /** Copies the replica's disk. Resolves to what puts the copy back under it. */
+  /** Copies the replica's disk. Resolves to a function that rolls the replica back to the copy. */
   async copyReplica(): Promise<() => Promise<void>> {
     const copy = `${this.#replicaFolder}-copy`;
     await this.#restartReplica(() => cpSync(this.#replicaFolder, copy, { recursive: true }));

@@ -150,7 +150,7 @@ export class RealNode implements Lightningd {
     await this.#ended;
   }
 
-  /** The answer comes only when it has ended, and none if it is stopping already. */
+  /** Sends `stop` without waiting: lightningd replies only on exit, and not at all if it is already stopping. */
   #sendStop(): void {
     this.call('stop').catch(() => undefined);
   }

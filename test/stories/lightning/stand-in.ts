@@ -149,7 +149,7 @@ class StandInNode implements Lightningd {
     await this.#plugin?.ended;
   }
 
-  /** As after the 30 s that lightningd gives its plugins: it closes their lines. */
+  /** Stops like lightningd after its 30 s grace period for plugins: by closing their pipes. */
   async stop(): Promise<void> {
     if (this.#phase === 'running') await this.beginStop('command');
     await this.kill();

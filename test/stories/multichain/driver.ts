@@ -26,7 +26,7 @@ export interface Driver {
   stop(machine: Machine, signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
   /** `ledgerhold ARGS`. */
   ledgerhold(args: readonly string[], options: Pick<CliOptions, 'cwd' | 'env'>): Promise<Ended>;
-  /** Lets a good part of a block time pass. */
+  /** Waits for a large fraction of one block time. */
   pass(): Promise<void>;
   /** In place of `sleep`, for pauses that only real programs need. */
   sleep(seconds: number): Promise<void>;

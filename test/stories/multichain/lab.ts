@@ -9,12 +9,12 @@ import { CHAIN, type Driver, type Ended, locateFolder, type Machine } from './dr
 const ASSET = 'EUR';
 const ISSUED = 1000;
 
-/** In calls of `Driver.pass`. Only for what never happens. */
+/** Timeout of `until`, in calls of `Driver.pass`. Only a failing story reaches it. */
 const MAX_PASSES = 150;
 
 export const PASSPHRASE = crypto.randomUUID();
 
-/** A chain whose master is the only administrator and miner, and the book of what was confirmed on it. */
+/** A test chain whose master is the only administrator and miner. Tracks the expected transactions and balances. */
 export class Lab implements AsyncDisposable {
   readonly driver: Driver;
   readonly cwd: string;
@@ -94,7 +94,7 @@ export class Lab implements AsyncDisposable {
     this.sent.add(await this.call<string>(machine, method, ...params));
   }
 
-  /** From the treasury to the user, `count` times. Resolves when all is confirmed on that node. */
+  /** Pays the user from the treasury `count` times. Resolves when the node has confirmed all payments. */
   async pay(machine: Machine, qty: number, count = 1): Promise<void> {
     for (let n = 0; n < count; n += 1) await this.send(machine, 'sendassetfrom', this.treasury, this.user, ASSET, qty);
     const paid = (this.balances.get(this.user) ?? 0) + qty * count;
@@ -134,7 +134,7 @@ export class Lab implements AsyncDisposable {
     return this.call<number>(machine, 'getblockcount');
   }
 
-  /** Without those of the first block, and the miner's own in each. */
+  /** Returns the ids of all confirmed transactions, except the genesis block's and the coinbases. */
   private async readTransactions(machine: Machine): Promise<Set<string>> {
     const all: string[] = [];
     for (let height = await this.readHeight(machine); height > 0; height -= 1) {

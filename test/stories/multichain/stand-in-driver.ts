@@ -13,14 +13,14 @@ import { CHAIN, type Driver, locateFolder, type Machine } from './driver.ts';
 
 const ALL_PERMISSIONS = ['connect', 'send', 'receive', 'issue', 'create', 'mine', 'admin', 'activate'];
 
-/** The wallet as the stand-in starts with it. */
+/** Size of the mock's initial `wallet.dat`. A shorter file counts as damaged. */
 const WALLET_BYTES = 1000;
 
 export function openStandInDriver(): Driver {
   const { parameters } = makeNetwork(0, CHAIN).chain;
   let mesh = makeMesh(parameters, 0);
   let genesis: Disk['blocks'] = [];
-  /** By the text of `params.dat`, so that a disk goes with its folder. */
+  /** Disks by the unique content of `params.dat`, so that a copied or moved folder keeps its disk. */
   const disks = new Map<string, Disk>();
   const running = new Map<Machine, { readonly member: Member; readonly lock: DatabaseSync }>();
 
