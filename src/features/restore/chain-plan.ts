@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type ChainRecord, getEndBlock } from '../../core/chain/chain.ts';
-import { formatSetId, Instant } from '../../core/names.ts';
+import { formatSetId, toInstant } from '../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../core/restore/chain-plan.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -60,9 +60,7 @@ export async function planChainRestore(
   if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
   const { seq } = history.head.value;
   const file = request.out ?? `restore-${node}-${seq}.json`;
-  const settings = await resolveClientSettings(request, ctx.resolvePath('.'), configured, node, async () =>
-    history.records.at(-1),
-  );
+  const settings = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
   const { client, binary, args } = settings;
   const genesis = await readGenesisIfUsable(settings);
   const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
@@ -180,10 +178,10 @@ function ignoreMissingClient(error: unknown): undefined {
 function describeHistory({ head, records, doubts }: ValidHistory, vault: Vault, now: Date) {
   const { network, node, protocol, seq, slot, sealedAt } = head.value;
   const end = getEndBlock(records.at(-1));
-  if (end === null) throw new TypeError('a sound history has a record');
+  if (end === null) throw new TypeError('a valid history has a record');
   return {
     format: 'ledgerhold/chain-restore-plan/1' as const,
-    createdAt: Instant.parse(now.toISOString()),
+    createdAt: toInstant(now),
     vault: vault.url,
     network,
     node,

@@ -5,8 +5,8 @@ import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
 import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { listVaultNodes } from '../../vault/manifests.ts';
-import type { LoadedConfig } from '../shared/config.ts';
-import { resolveProgramPath, resolveUserPath } from '../shared/paths.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { resolveProgramPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** Options for a client. Each replaces the value of the config. */
@@ -46,26 +46,26 @@ export async function resolveChain(vault: Vault, named: string | undefined): Pro
  * read only if needed.
  */
 export async function resolveClientSettings(
+  ctx: VaultContext,
   overrides: ClientOverrides,
-  cwd: string,
-  ctx: LoadedConfig | undefined,
   name: string,
   readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
 ): Promise<ClientSettings> {
-  const node = ctx?.config.nodes.filter(isChainNode).find((each) => each.name === name);
+  const configured = ctx.findConfig();
+  const node = configured?.config.nodes.filter(isChainNode).find((each) => each.name === name);
   const client = overrides.client ?? node?.client ?? parseClient((await readNewestRecord())?.client);
   if (client === undefined) {
     throw new UsageError(`the client for ${name} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
   }
   const { genesis, binary, args = [] } = node?.restore ?? {};
-  const configured = genesis === undefined ? undefined : ctx?.path(genesis);
+  const defaultGenesis = genesis === undefined ? undefined : configured?.path(genesis);
   return {
     client,
     binary:
-      resolveProgram(overrides.binary, (file) => resolveUserPath(cwd, file)) ??
-      resolveProgram(binary, (file) => ctx?.path(file) ?? file) ??
+      resolveProgram(overrides.binary, ctx.resolvePath) ??
+      resolveProgram(binary, (file) => configured?.path(file) ?? file) ??
       CLIENT_COMMANDS[client].program,
-    genesis: overrides.genesis === undefined ? configured : resolveUserPath(cwd, overrides.genesis),
+    genesis: overrides.genesis === undefined ? defaultGenesis : ctx.resolvePath(overrides.genesis),
     args,
   };
 }

@@ -50,11 +50,11 @@ export function listConfiguredNodes(ctx: LoadedConfig, node: EthereumNode, signa
 
 /** The config's entry for a chain. Undefined without a config, or with that of another network. */
 export function findChainConfig(
-  ctx: LoadedConfig | undefined,
+  configured: LoadedConfig | undefined,
   { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
 ): EthereumNode | undefined {
-  if (ctx?.config.network !== network) return undefined;
-  return ctx.config.nodes.filter(isChainNode).find(({ name }) => name === node);
+  if (configured?.config.network !== network) return undefined;
+  return configured.config.nodes.filter(isChainNode).find(({ name }) => name === node);
 }
 
 /**
@@ -63,18 +63,18 @@ export function findChainConfig(
  */
 export async function surveyNodes(
   { signal }: Pick<BaseContext, 'signal'>,
-  ctx: LoadedConfig | undefined,
+  configured: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
   urls: readonly string[] = [],
 ): Promise<Survey> {
-  const config = findChainConfig(ctx, chain);
+  const config = findChainConfig(configured, chain);
   const given = urls.map((url): NamedNode => {
     // Path and login may be secret.
     const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
   });
-  const nodes = [...given, ...(ctx && config ? listConfiguredNodes(ctx, config, signal) : [])];
+  const nodes = [...given, ...(configured && config ? listConfiguredNodes(configured, config, signal) : [])];
   const restored = openHistoryBranch(chain.vault, chain.records);
   const compared = await mapConcurrent(nodes, ({ name, open }) =>
     compareSurvivor({ name, kind: 'node' }, open, restored),
@@ -120,8 +120,8 @@ export async function compareRules(
 }
 
 /**
- * Compares the copies at `places`, the second vault, and the folders of registered members with the blocks to restore.
- * Only what a trusted key has signed counts. Rejects if one of `places` cannot be compared.
+ * Compares the copies at `locations`, the second vault, and the folders of registered members with the blocks to restore.
+ * Only what a trusted key has signed counts. Rejects if one of `locations` cannot be compared.
  */
 export async function surveyCopies(
   { resolvePath, signal, findConfig }: VaultContext,
@@ -148,15 +148,17 @@ export async function surveyCopies(
 }
 
 /** Lists the second vault and the members' folders. Omits members' buckets, which only their owners may list. */
-async function listKnownCopies(ctx: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
+async function listKnownCopies(configured: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
   const { members } = await readMembers(chain.vault);
   const folders = members.flatMap(({ value }) =>
     value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)
       ? [createFolderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
       : [],
   );
-  const second = findChainConfig(ctx, chain) === undefined ? undefined : ctx?.config.secondVault;
-  return ctx === undefined || second === undefined ? folders : [await openVault(second, ctx.path), ...folders];
+  const second = findChainConfig(configured, chain) === undefined ? undefined : configured?.config.secondVault;
+  return configured === undefined || second === undefined
+    ? folders
+    : [await openVault(second, configured.path), ...folders];
 }
 
 /** Throws `UsageError`, so that a survivor that the operator has named is not skipped because of a typo. */

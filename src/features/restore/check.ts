@@ -67,7 +67,7 @@ async function checkAfterRestore(
 ): Promise<RestoreCheckResult> {
   const restores: RestorePlan[] = [];
   for (const { file: name } of plan.restores) {
-    const nodePlan = await readPlan(ctx.resolvePath('.'), join(dirname(file), name));
+    const nodePlan = await readPlan(ctx, join(dirname(file), name));
     if (nodePlan.format === 'ledgerhold/restore-plan/1') restores.push(nodePlan);
   }
   const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);

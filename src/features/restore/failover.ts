@@ -1,4 +1,4 @@
-import { Instant } from '../../core/names.ts';
+import { toInstant } from '../../core/names.ts';
 import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { listAffectedParts } from '../../core/restore/network-plan.ts';
@@ -61,7 +61,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   const promoted = lost.filter(({ id }) => !readers.includes(id));
   const plan: FailoverPlan = {
     format: 'ledgerhold/failover-plan/1',
-    createdAt: Instant.parse(ctx.clock.now().toISOString()),
+    createdAt: toInstant(ctx.clock.now()),
     network: ctx.config.network,
     moves: ordered.map(toMove),
     promote: listPromotions(fitting),
@@ -93,7 +93,7 @@ function toMove({ id, from, to, gone, reading, standby }: Moved): FailoverPlan['
   if (hasUntil === undefined) return { id, from, to, gone, reading };
   // A standby that is already promoted may have advanced since.
   const position = reading.status === 'known' && !isPrimary ? reading.counters : undefined;
-  const has = { to: Instant.parse(new Date(hasUntil).toISOString()), ...(position && { position }) };
+  const has = { to: toInstant(new Date(hasUntil)), ...(position && { position }) };
   return { id, from, to, gone, reading, has };
 }
 

@@ -1,12 +1,13 @@
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
 import { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../core/restore/network-plan.ts';
 import { RestorePlan } from '../../core/restore/plan.ts';
 import { readTextFile } from '../../io/text-file.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { writeNewFile } from '../shared/new-file.ts';
-import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** The file is not a plan that this version supports. */
@@ -20,19 +21,21 @@ export const writePlan = (path: string, plan: AnyPlan | NetworkPlan | FailoverPl
 const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
 
 /** Rejects with `UsageError` or `PlanUnreadable`. */
-export const readPlan = (cwd: string, file: string): Promise<AnyPlan> => readPlanFile(AnyPlan, cwd, file);
+export const readPlan = (ctx: BaseContext, file: string): Promise<AnyPlan> => readPlanFile(AnyPlan, ctx, file);
 
 const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
 
 /** Reads a plan that `restore check` takes: a network plan or a failover plan. */
-export const readCheckablePlan = (cwd: string, file: string): Promise<NetworkPlan | FailoverPlan> =>
-  readPlanFile(CheckablePlan, cwd, file);
+export const readCheckablePlan = (ctx: BaseContext, file: string): Promise<NetworkPlan | FailoverPlan> =>
+  readPlanFile(CheckablePlan, ctx, file);
 
-async function readPlanFile<T extends z.ZodType>(schema: T, cwd: string, file: string): Promise<z.infer<T>> {
-  const text = await readTextFile(resolveUserPath(cwd, file)).catch((cause: unknown) => {
+async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {
+  const text = await readTextFile(ctx.resolvePath(file)).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
   });
-  const value = parsePlanJson(file, text);
+  const value = tryParseJson(text);
+  if (value === undefined)
+    throw new PlanUnreadable(`${file} is not JSON`, 'Make a plan with `ledgerhold restore plan`.');
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
@@ -42,15 +45,6 @@ async function readPlanFile<T extends z.ZodType>(schema: T, cwd: string, file: s
     `${file} is not a restore plan of this version${where}`,
     'Make one with `ledgerhold restore plan`.',
   );
-}
-
-function parsePlanJson(file: string, text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // No cause: the parser quotes the text, and a wrong file may contain secrets.
-    throw new PlanUnreadable(`${file} is not JSON`, 'Make a plan with `ledgerhold restore plan`.');
-  }
 }
 
 /** Throws if it is a plan that another command takes. */

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { checkRestore } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { parseTolerance, TOLERANCE_OPTION } from '../../../features/restore/plan/tolerance.ts';
+import { parseTolerance } from '../../../features/restore/plan/tolerance.ts';
 import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { loadContext } from '../../context.ts';
+import { createBaseContext, loadContext } from '../../context.ts';
 import { formatRestoreCheck } from '../../render/restore/check.ts';
+import { TOLERANCE_OPTION } from './tolerance-option.ts';
 
 interface CheckFlags {
   readonly wait?: boolean;
@@ -36,7 +37,7 @@ async function runRestoreCheck(
   [file = '']: readonly string[],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(tolerance);
-  const plan = await readCheckablePlan(cli.cwd, file);
+  const plan = await readCheckablePlan(createBaseContext(cli), file);
   const result = await checkRestore(await loadContext(cli), { plan, file, wait, toleranceSeconds });
   return {
     ...OUTCOMES[result.status],

@@ -146,7 +146,7 @@ export const listRestorableNodes = async (vault: Vault, set: string | undefined)
   ...(set === undefined ? await listVaultNodes(vault, 'chain') : []),
 ];
 
-/** Throws `UsageError` if a person names a node, and a set of another one as `NODE/NUMBER`. */
+/** Throws `UsageError` if `set` is a `NODE/NUMBER` of another node than `node`. */
 export function assertSetBelongsToNode(node: string | undefined, set: string | undefined): void {
   const [owner, number] = set?.split('/') ?? [];
   if (node === undefined || number === undefined || owner === node) return;

@@ -21,7 +21,7 @@ type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget[
 
 /** Lists the clients of the instances that a restore replaces. Connects with the config's `positions`. */
 export async function queryOldClients(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   { node }: Pick<PreparedNode, 'node'>,
   replaced: readonly (readonly [component: string, Replaced])[],
 ): Promise<OldClients[]> {
@@ -33,12 +33,12 @@ export async function queryOldClients(
       all.push({ ...about, database: '', unknown: 'the config has no `positions` for it' });
       continue;
     }
-    const source = await resolvePostgresSource(loaded, positions);
+    const source = await resolvePostgresSource(ctx, positions);
     const { host, database } = parseConnection(source);
     // After a restore the config may have the new instance.
     if (host.startsWith(`${beside}.`)) continue;
     try {
-      const environment = omitSecretVariables(loaded.secrets.env, loaded.config);
+      const environment = omitSecretVariables(ctx.secrets.env, ctx.config);
       const clients = await withDatabaseServer(source, { environment }, (server) => server.listClients(database));
       all.push({ ...about, database, clients });
     } catch (error) {

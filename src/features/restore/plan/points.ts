@@ -1,6 +1,5 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { parseUserTime } from '../../../core/parse-time.ts';
 import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
@@ -23,7 +22,7 @@ import { queryWithFallback } from '../../backup/in-progress.ts';
 import { listRdsSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
-import { UsageError } from '../../shared/usage-error.ts';
+import { parseRequestTime } from '../../shared/request-time.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { readRdsWindow } from './rds.ts';
 import { findArchivedServer, getServerKey, readServerArchive } from './wal/servers.ts';
@@ -62,7 +61,7 @@ export async function resolveRestorePoints(
   parts: readonly ConfiguredPart[],
   invariants: readonly Invariant[],
 ): Promise<Points> {
-  const time = at === 'latest' ? at : timeOf(at, ctx.config.timeZone).getTime();
+  const time = at === 'latest' ? at : parseRequestTime(at, ctx.config.timeZone).getTime();
   const servers = mapArchivedServers(parts);
   const instances = mapSharedInstances(parts);
   const getLogKey = (id: string): string => servers.get(id) ?? instances.get(id) ?? id;
@@ -177,7 +176,7 @@ export const mapArchivedServers = (parts: readonly ConfiguredPart[]): ReadonlyMa
   );
 
 /** Reads the time range of an RDS database's log, or returns why it has none. */
-export async function readLogWindow(
+async function readLogWindow(
   { kind, id }: Pick<SnapshotSource, 'kind' | 'id'>,
   region: string | undefined,
 ): Promise<LogWindow | string> {
@@ -187,14 +186,6 @@ export async function readLogWindow(
     if (error instanceof SourceUnusable) return error.message;
     throw error;
   }
-}
-
-/** A time that a person typed. */
-export function timeOf(text: string, timeZone: string): Date {
-  const time = parseUserTime(text, timeZone);
-  if ('instant' in time) return time.instant;
-  const remedy = `Write it as 2026-11-21, 2026-11-21T08:00 (${timeZone}) or 2026-11-21T08:00:00Z.`;
-  throw new UsageError(time.wrong, time.write ?? remedy);
 }
 
 /** Measures how many seconds each component's log is behind. Only for databases with a log in RDS or in an archive. */

@@ -13,13 +13,13 @@ import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
  * that the set was captured from.
  */
 export async function prepareStoppedNode(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   node: AnyNode,
   vault: Vault,
   set: StoredManifest | undefined,
 ): Promise<{ readonly node: PreparedNode; readonly silent?: DeploymentSilent }> {
   try {
-    return { node: await prepareNode(loaded, node) };
+    return { node: await prepareNode(ctx, node) };
   } catch (silent) {
     if (!(silent instanceof DeploymentSilent) || set === undefined) throw silent;
     const names = new Map<string, string>();
@@ -28,6 +28,6 @@ export async function prepareStoppedNode(
       const database = parseDescribedDatabase(receipt?.value.source.at ?? '');
       if (database !== undefined) names.set(component, database);
     }
-    return { node: await prepareNode(loaded, node, names), silent };
+    return { node: await prepareNode(ctx, node, names), silent };
   }
 }

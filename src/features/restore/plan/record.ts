@@ -1,6 +1,6 @@
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { formatSetId, Instant, NetworkName, NodeName } from '../../../core/names.ts';
+import { formatSetId, NetworkName, NodeName, toInstant } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -14,7 +14,7 @@ import {
   readRestoresNewestFirst,
   recordRestore,
 } from '../../../vault/restores.ts';
-import { type LoadedConfig, openSigner } from '../../shared/config.ts';
+import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
@@ -32,7 +32,7 @@ export async function tryRecordRestore(
   try {
     const newest = await findNewestEntry(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
-    const at = Instant.parse(ctx.clock.now().toISOString());
+    const at = toInstant(ctx.clock.now());
     await recordRestore(vault, await openSigner(ctx), plan, { ...done, at, user: ctx.actor, by });
   } catch (error) {
     warnUnrecorded(ctx, error);
@@ -74,7 +74,7 @@ export async function recordRestoredServers(ctx: Context, plan: NetworkPlan): Pr
       ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
       : [],
   );
-  await recordOnce(ctx, ctx, plan, 'restored', restored);
+  await recordOnce(ctx, plan, 'restored', restored);
 }
 
 /** Records the standbys that have taken over, because they may be missing events. */
@@ -86,7 +86,7 @@ export async function recordPromotedStandbys(
   const parts = promoted.flatMap(({ node, component, at, has }) =>
     has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
   );
-  await recordOnce(ctx, ctx, plan, 'restored', parts);
+  await recordOnce(ctx, plan, 'restored', parts);
 }
 
 /** Records the readers that are consistent with a restored source. Otherwise their later snapshots would count as undone. */
@@ -100,13 +100,12 @@ export async function recordFits(
     const [node, component = ''] = id.split('/');
     return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
   });
-  await recordOnce(ctx, ctx, plan, 'fits', readers);
+  await recordOnce(ctx, plan, 'fits', readers);
 }
 
 /** Records each part once per plan. Later plans need to know which history was undone, also in other nodes' sets. */
 async function recordOnce(
-  ctx: BaseContext,
-  loaded: LoadedConfig,
+  ctx: Context,
   plan: NetworkPlan | FailoverPlan,
   act: 'restored' | 'fits',
   all: readonly RecordedPart[],
@@ -114,7 +113,7 @@ async function recordOnce(
   if (all.length === 0) return;
   const digest = sha256(toCanonicalBytes(plan));
   try {
-    const vault = await openWritableVault(loaded.config.vault, loaded.path);
+    const vault = await openWritableVault(ctx.config.vault, ctx.path);
     for (const [node, parts] of Map.groupBy(all, (each) => each.node)) {
       const recorded = await listRecordedComponents(vault, node, digest, act);
       const missing = parts.filter(({ database }) => !recorded.has(database.component));
@@ -122,13 +121,13 @@ async function recordOnce(
       const newest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
       const set = newest && { set: formatSetId(node, newest.value.seq), manifest: newest.sha256 };
       const at = new Date(Math.max(...missing.map((each) => each.at)));
-      await appendRestoreEntry(vault, await openSigner(loaded), {
-        network: NetworkName.parse(loaded.config.network),
+      await appendRestoreEntry(vault, await openSigner(ctx), {
+        network: NetworkName.parse(ctx.config.network),
         node,
         ...set,
         plan: digest,
         act,
-        at: Instant.parse(at.toISOString()),
+        at: toInstant(at),
         user: ctx.actor,
         by: ctx.actor,
         databases: missing.map(({ database }) => database),

@@ -1,11 +1,6 @@
 import { Seconds } from '../../../protocols/values.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
-export const TOLERANCE_OPTION = [
-  '--tolerance <duration>',
-  'the synchronizer’s ledger-time tolerance; default: 60 seconds',
-] as const;
-
 /** Parses a duration such as `90 seconds` into seconds. */
 export function parseTolerance(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { FenceEvidence, OldNode, Statement } from '../../../core/restore/takeover.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import { readNewestTakeover, recordTakeover } from '../../../vault/takeovers.ts';
@@ -31,7 +31,7 @@ export async function fenceUnpacking(ctx: VaultContext, unpacking: Unpacking): P
   await recordTakeover(await ctx.openVault(), {
     node,
     seq,
-    at: Instant.parse(ctx.clock.now().toISOString()),
+    at: toInstant(ctx.clock.now()),
     to: formatFolderAddress(to),
     seen: [...seen],
     ...(statement && { statement }),
@@ -41,13 +41,13 @@ export async function fenceUnpacking(ctx: VaultContext, unpacking: Unpacking): P
 
 async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacking): Promise<FenceEvidence> {
   const { node: name, protocol } = set.manifest.value;
-  const loaded = ctx.findConfig();
-  const node = loaded?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
+  const configured = ctx.findConfig();
+  const node = configured?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
   const { start, end } = set.proof.receipts.get(component) ?? {};
   const reading = end?.value.reading;
   const inspect = getSetLedger(protocol).fence?.inspectBeforeStart;
   if (
-    loaded === undefined ||
+    configured === undefined ||
     node === undefined ||
     !('maxSpread' in node) ||
     inspect === undefined ||
@@ -64,7 +64,7 @@ async function inspectOldNode(ctx: VaultContext, { set, component, to }: Unpacki
   return await inspect(
     node,
     old,
-    createNodePorts(loaded, () => ctx.clock.now(), ctx.signal),
+    createNodePorts(configured, () => ctx.clock.now(), ctx.signal),
   );
 }
 

@@ -120,7 +120,7 @@ describe('checkRestore', () => {
     const ctx = await loadContext();
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
-    const result = await checkRestore(ctx, { plan: await readCheckablePlan(cwd, file), file });
+    const result = await checkRestore(ctx, { plan: await readCheckablePlan(ctx, file), file });
     expect(result).toMatchObject({
       status: 'not-compared',
       comparison: { open: [expect.stringMatching(/^bank\/app: /), expect.stringMatching(/^bank\/participant: /)] },

@@ -10,6 +10,7 @@ import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Context } from '../../../shared/context.ts';
 import { type PreparedNode, prepareNode } from '../../../shared/nodes.ts';
+import { findRdsDatabase } from '../../../shared/rds-database.ts';
 import { listCompletedRestores } from '../../apply/marks.ts';
 import {
   type ConfiguredPart,
@@ -18,7 +19,6 @@ import {
   readCurrentPosition,
   withSnapshot,
 } from '../parts.ts';
-import { reachInRds } from '../rds.ts';
 import { getWaitSeconds } from '../tolerance.ts';
 
 /** The state of a network during its restore. */
@@ -159,7 +159,7 @@ async function inspectPart(
   const environment = ctx.childEnv;
   const direct = prepared.databases.get(component);
   try {
-    const reached = direct === undefined ? await reachInRds(ctx, configured, restore) : { source: direct };
+    const reached = direct === undefined ? await findRdsDatabase(ctx, configured, restore) : { source: direct };
     if (typeof reached === 'string') return { open: [reached], waits: [] };
     const { source } = reached;
     const to = restore === undefined ? findServerRestoreTime(plan, configured) : undefined;

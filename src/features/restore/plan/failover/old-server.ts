@@ -1,5 +1,4 @@
-import { isNativeError } from 'node:util/types';
-import { defineError } from '../../../../core/errors.ts';
+import { defineError, getErrorCode } from '../../../../core/errors.ts';
 import type { Gone } from '../../../../core/replication/failover.ts';
 import type { Statement } from '../../../../core/restore/takeover.ts';
 import { CaptureFailed } from '../../../../core/sets/receipts.ts';
@@ -35,7 +34,7 @@ export async function inspectOldServer(
     return { gone: { kind: 'idle' }, idle: await readIdlePrimary(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
-    const code = isNativeError(error.cause) && 'code' in error.cause ? String(error.cause.code) : '';
+    const code = getErrorCode(error.cause) ?? '';
     if (code === 'ECONNREFUSED') return { gone: { kind: 'stopped' } };
     // The server has answered, so it runs.
     if (/^[0-9A-Z]{5}$/.test(code)) return { why: error.message };

@@ -8,9 +8,9 @@ import { getProtocol } from '../../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { prepareNode, resolvePostgresSource } from '../../../shared/nodes.ts';
+import { findRdsDatabase } from '../../../shared/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { type ConfiguredPart, readCurrentPosition, withSnapshot } from '../parts.ts';
-import { reachInRds } from '../rds.ts';
 import { inspectOldServer, OldServerActive } from './old-server.ts';
 
 /** A database that moves to its standby. */
@@ -139,7 +139,7 @@ export async function readSurvivor(ctx: Context, part: ConfiguredPart): Promise<
     if (direct === undefined && getComponentConfig(part)?.positions === undefined) {
       return toUnread('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);
     }
-    const reached = direct === undefined ? await reachInRds(ctx, part, undefined) : { source: direct };
+    const reached = direct === undefined ? await findRdsDatabase(ctx, part, undefined) : { source: direct };
     if (typeof reached === 'string') return toUnread(reached, 'Run this again when RDS shows it as available.');
     const environment = ctx.childEnv;
     const reading = await withSnapshot(reached.source, environment, (query) =>

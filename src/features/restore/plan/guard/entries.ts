@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { Instant, NetworkName } from '../../../../core/names.ts';
+import { NetworkName, toInstant } from '../../../../core/names.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { appendRestoreEntry } from '../../../../vault/restores.ts';
@@ -19,7 +19,7 @@ export async function addGuardEntry(
   await appendRestoreEntry(vault, await openSigner(ctx), {
     ...entry,
     network: NetworkName.parse(ctx.config.network),
-    at: Instant.parse(ctx.clock.now().toISOString()),
+    at: toInstant(ctx.clock.now()),
     user: ctx.actor,
     by: ctx.actor,
   });

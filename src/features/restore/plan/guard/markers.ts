@@ -118,7 +118,7 @@ async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
 /** Reads the network plan next to a node's plan. Undefined if the node's plan was copied without it. */
 async function readNetworkPlan(ctx: BaseContext, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
   try {
-    const found = await readCheckablePlan(ctx.resolvePath('.'), join(dirname(file), plan.partOf ?? ''));
+    const found = await readCheckablePlan(ctx, join(dirname(file), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
     return isOwn ? found : undefined;
   } catch (error) {

@@ -47,7 +47,7 @@ export async function recordRestoreMoves(
     const newest = await readNewestManifest(vault, plan.node);
     const before = {
       guard,
-      ctx: listAddresses(ctx.config, prepared),
+      configured: listAddresses(ctx.config, prepared),
       captured: newest === undefined ? new Map() : await readCapturedAddresses(vault, newest),
     };
     const isDeployed = prepared.node.fargate !== undefined;
@@ -66,7 +66,7 @@ export async function recordRestoreMoves(
 /** The node's addresses before the restore, according to earlier restores, the config, and its newest set. */
 interface PreviousAddresses {
   readonly guard: BackupGuard;
-  readonly ctx: Addresses;
+  readonly configured: Addresses;
   readonly captured: Addresses;
 }
 
@@ -74,12 +74,12 @@ interface PreviousAddresses {
  * Lists the RDS instances that a restore replaces, the one in use first. The set may be older than that instance, so
  * the set's source is only one of them.
  */
-function listRdsMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddresses): Move[] {
+function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: PreviousAddresses): Move[] {
   return listRdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
     const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
     const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
     const earlier = guard.moves.findLast((move) => move.component === component)?.at;
-    const named = ctx.get(component);
+    const named = configured.get(component);
     const isNamedInUse = named !== undefined && findReplacement(guard, component, named) === undefined;
     const replaced = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
     const replaces = replaced.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
@@ -91,9 +91,13 @@ function listRdsMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddre
  * Lists the addresses that restored dumps replace. A dump is restored to the config's address, so only a deployed stack
  * can still have another one. Restoring to a replaced address makes it valid again.
  */
-function listDumpMoves(plan: RestorePlan, { guard, ctx, captured }: PreviousAddresses, isDeployed: boolean): Move[] {
+function listDumpMoves(
+  plan: RestorePlan,
+  { guard, configured, captured }: PreviousAddresses,
+  isDeployed: boolean,
+): Move[] {
   return plan.components.flatMap(({ component, target }) => {
-    const at = ctx.get(component);
+    const at = configured.get(component);
     if (target.kind !== 'database' || at === undefined) return [];
     const returnsFrom = findReplacement(guard, component, at)?.at;
     const replaced = [returnsFrom, isDeployed ? captured.get(component) : undefined];

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Instant } from '../../../../core/names.ts';
+import { toInstant } from '../../../../core/names.ts';
 import { getUsableDeadline } from '../../../../core/restore/choose-set.ts';
 import { findEarliestRestorePoint, toPointInTimePlan } from '../../../../core/restore/points.ts';
 import { sha256 } from '../../../../io/digest.ts';
@@ -70,7 +70,7 @@ async function planSetRestore(
   const plan = { ...decided, partOf: NETWORK_PLAN_FILE, foreseen: await runPreflight(ctx, decided, verified) };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
   const { restore } = getSetPolicy(ctx, node).protocolNamed(decided.protocol);
-  const until = Instant.parse(getUsableDeadline(to ?? getCaptureStart(verified), restore).toISOString());
+  const until = toInstant(getUsableDeadline(to ?? getCaptureStart(verified), restore));
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {
     plan,

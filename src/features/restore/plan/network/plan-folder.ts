@@ -1,5 +1,6 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { getErrorCode } from '../../../../core/errors.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -104,8 +105,8 @@ export async function writePlanFolder(
   runbookLines: readonly string[],
   restores: readonly NodeRestore[] = [],
 ): Promise<void> {
-  await mkdir(path, { mode: 0o700 }).catch((cause: NodeJS.ErrnoException) => {
-    throw createFolderError(path, cause.code === 'EEXIST' ? EXISTS : 'cannot be created', { cause });
+  await mkdir(path, { mode: 0o700 }).catch((cause: unknown) => {
+    throw createFolderError(path, getErrorCode(cause) === 'EEXIST' ? EXISTS : 'cannot be created', { cause });
   });
   try {
     for (const restore of restores) await writePlan(join(path, restore.entry.file), restore.plan);

@@ -4,11 +4,12 @@ import { getProtocol } from '../../../../protocols/registry.ts';
 import { findSet } from '../../../../vault/manifests.ts';
 import { type VerifySetOptions, verifySingleSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../../shared/context.ts';
+import { parseRequestTime } from '../../../shared/request-time.ts';
 import { chooseStoredSet, createMissingKeyError, resolveSetNode } from '../choose-set.ts';
 import { findConfiguredContext } from '../configured-context.ts';
 import { compareCandidates, readVaultNetwork, type VaultNetwork } from '../network/vault-nodes.ts';
 import { listConfiguredParts, listInvariants } from '../parts.ts';
-import { mapPointsByComponent, resolveRestorePoints, timeOf } from '../points.ts';
+import { mapPointsByComponent, resolveRestorePoints } from '../points.ts';
 import type { RestorePlanRequest } from '../request.ts';
 import type { ChosenSet } from './set-plan.ts';
 import { getSetPolicy } from './set-warnings.ts';
@@ -92,5 +93,5 @@ function findSealDeadline(
   timeZone = 'UTC',
 ): Date | undefined {
   if (points !== undefined) return new Date(Math.min(...[...points.values()].map(({ at }) => at)));
-  return to === undefined ? undefined : timeOf(to, timeZone);
+  return to === undefined ? undefined : parseRequestTime(to, timeZone);
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { Instant } from '../../../../core/names.ts';
+import { toInstant } from '../../../../core/names.ts';
 import {
   NoTarget,
   PartialRestore,
@@ -69,7 +69,7 @@ export async function buildSetPlan(
     formatFetchCommand(ctx, { vault, set: set.report.set, component, file, isEncrypted, identity: request.identity });
   const input: PlanInput = {
     id: randomUUID(),
-    createdAt: Instant.parse(now.toISOString()),
+    createdAt: toInstant(now),
     vault: vault.url,
     manifest: set.manifest,
     digest: sha256,

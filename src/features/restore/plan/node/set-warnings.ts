@@ -37,11 +37,7 @@ export async function reportSetWarnings(
     ...(isChainNode(node) ? [] : await describeMissingKeys(configured, plan, node, vault)),
   ];
   for (const message of warnings) ctx.report({ type: 'warning', message });
-  return [
-    ...ledgerWarnings,
-    ...warnings,
-    ...(await describeUsersAddedSince(configured, plan, configured, vault, identity)),
-  ];
+  return [...ledgerWarnings, ...warnings, ...(await describeUsersAddedSince(configured, plan, vault, identity))];
 }
 
 /** What the config says about sets to restore: how old they may be, and where the databases are. */

@@ -13,8 +13,7 @@ import {
 import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import { readReceipts } from '../../../../vault/manifests.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import type { BaseContext } from '../../../shared/context.ts';
+import type { BaseContext, Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import {
   findFirstRestoreTime,
@@ -29,13 +28,12 @@ import {
  * not in the last capture before the set. Returns no lines for a participant whose users are not captured.
  */
 export async function describeUsersAddedSince(
-  ctx: BaseContext,
+  ctx: Context,
   plan: PlannedSet,
-  { config }: LoadedConfig,
   vault: Vault,
   identity: string | undefined,
 ): Promise<string[]> {
-  const nodes = config.nodes.filter(({ protocol }) => protocol === 'canton-users');
+  const nodes = ctx.config.nodes.filter(({ protocol }) => protocol === 'canton-users');
   try {
     return nodes.length === 0 ? [] : await describeParticipants(ctx, plan, nodes, vault, identity);
   } catch (error) {
