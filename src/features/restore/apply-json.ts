@@ -137,7 +137,7 @@ export function toApplyJson(result: ApplyResult): Json<typeof ApplyJson> {
     case 'rds-previewed':
       return { plan: result.plan, copies: result.copies, old: result.old, databases: result.databases };
     case 'rds-restored': {
-      const { plan, copies, unasked: positionsUnknown, dropped, databases, undoCommand: undo } = result;
+      const { plan, copies, positionsUnknown, dropped, databases, undoCommand: undo } = result;
       return { set, copies, positionsUnknown, dropped, databases, ...toNextSteps(plan), undo };
     }
     case 'rds-undone':

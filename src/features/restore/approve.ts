@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import * as z from 'zod';
 import { createProtocolLookup } from '../../config/restore-policy.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
@@ -9,6 +8,7 @@ import type { BaseContext, Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openPlanVault } from '../shared/vaults.ts';
 import { approvePlan } from './apply/fence/approval.ts';
+import { createStatement } from './fence-statement.ts';
 import { readPlan } from './plan-file.ts';
 
 export interface ApprovalRequest {
@@ -31,7 +31,7 @@ export async function approveRestore(
   ctx: Context,
   { plan, because }: ApprovalRequest,
 ): Promise<{ readonly approval: RestoreEntry }> {
-  const by = formatStatement({ by: `${ctx.actor} on ${hostname()}`, ...(because !== undefined && { because }) });
+  const by = formatStatement(createStatement(ctx, { because }));
   const options = {
     vault: await openPlanVault(ctx, plan),
     publicKeys: await ctx.readTrustedKeys(),

@@ -2,15 +2,10 @@ import * as z from 'zod';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import {
-  assertFolderFree,
-  type ComponentSource,
-  openComponent,
-  unpackSecretFolder,
-  writeSecretFile,
-} from './component-files.ts';
 import { createStatement, type FenceConfirmation } from './fence-statement.ts';
+import { type ComponentSource, openComponent } from './open-component.ts';
 import { fenceUnpacking } from './plan/unpack-fence.ts';
+import { assertFolderFree, unpackSecretFolder, writeSecretFile } from './secret-files.ts';
 
 export interface ExtractRequest extends ComponentSource {
   readonly component: string;

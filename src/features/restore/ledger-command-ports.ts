@@ -1,5 +1,4 @@
 import { readFile, stat } from 'node:fs/promises';
-import { hostname } from 'node:os';
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { FactQuery } from '../../core/sets/facts.ts';
@@ -19,7 +18,9 @@ import { prepareNode } from '../shared/nodes.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
-import { assertPathFree, openComponent, writeSecretFile } from './component-files.ts';
+import { describeActor } from './fence-statement.ts';
+import { openComponent } from './open-component.ts';
+import { assertPathFree, writeSecretFile } from './secret-files.ts';
 
 /** Creates the ports that a ledger's own commands use. Each resource is opened at its first use. */
 export function createLedgerCommandPorts(
@@ -34,12 +35,11 @@ export function createLedgerCommandPorts(
     node: node.name,
     ...(typeof options['set'] === 'string' && { set: options['set'] }),
     ...(identity !== undefined && { identity }),
-    ...ctx.access,
   };
   return {
     ...createNodePorts(ctx, () => clock.now(), signal),
     options,
-    person: `${ctx.actor} on ${hostname()}`,
+    person: describeActor(ctx),
     formatCommand: (args) => ctx.formatCommand([args]),
     newestSet: () => readNewestManifest(vault, node.name),
     openComponent: async (component) => {

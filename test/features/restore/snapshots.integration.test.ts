@@ -125,7 +125,7 @@ beforeEach(async () => {
 
 describe('a restore of snapshots', () => {
   test('makes copies beside the old instances, waits for them, and tells where they answer', async () => {
-    const { copies, unasked } = await restoreSnapshots(plan, options);
+    const { copies, positionsUnknown } = await restoreSnapshots(plan, options);
     expect(copies).toEqual([
       {
         component: 'app',
@@ -142,7 +142,7 @@ describe('a restore of snapshots', () => {
         endpoint: { host: 'db-ledger-toy-1-1.example.com', port: 5433 },
       },
     ]);
-    expect(unasked).toEqual([]);
+    expect(positionsUnknown).toEqual([]);
     expect(rds.calls).toEqual(['restore db-app-toy-1-1', 'restore db-ledger-toy-1-1', 'add db-ledger-toy-1-1-1']);
   });
 
@@ -163,9 +163,9 @@ describe('a restore of snapshots', () => {
     expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
   });
 
-  test('says of what nobody could ask that it is not known', async () => {
+  test('reports the components whose positions could not be read', async () => {
     heights['ledger'] = undefined;
-    expect(await restoreSnapshots(plan, options)).toMatchObject({ unasked: ['ledger'] });
+    expect(await restoreSnapshots(plan, options)).toMatchObject({ positionsUnknown: ['ledger'] });
   });
 
   test('finds a fork by asking what was restored', async () => {

@@ -35,14 +35,14 @@ const DEPLOY_LINES: Readonly<Record<RdsRestored['deploy'], readonly string[]>> =
 };
 
 export function renderRestoredRds(result: RdsRestored): string[] {
-  const { status, plan, copies, unasked, databases, isRecorded, undoCommand, removeCommand } = result;
+  const { status, plan, copies, positionsUnknown, databases, isRecorded, undoCommand, removeCommand } = result;
   const { node, set, deployment, loses, after, partOf } = plan;
   const to = findEarliestRestorePoint(plan);
   const checkLines =
-    unasked.length === 0
+    positionsUnknown.length === 0
       ? ['The restored databases satisfy the ledger’s consistency rules.']
       : [
-          `NOT CHECKED: the positions of ${unasked.join(', ')} are unknown. Before you switch the node, give \`positions\` in`,
+          `NOT CHECKED: the positions of ${positionsUnknown.join(', ')} are unknown. Before you switch the node, give \`positions\` in`,
           'the config, and run this again from inside the network: it finds the restored databases and reads them.',
         ];
   return [

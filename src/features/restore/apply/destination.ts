@@ -1,4 +1,4 @@
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import { type RestorePlan, type Target, toPlannedRestore } from '../../../core/restore/plan.ts';
@@ -212,7 +212,7 @@ function formatMark(
     plan: id,
     state,
     ...of,
-    at: Instant.parse(clock.now().toISOString()),
+    at: toInstant(clock.now()),
     fencedBy,
     ...(leftOut.length === 0 ? {} : { leftOut: [...leftOut] }),
   };

@@ -6,8 +6,8 @@ import { type DestinationOptions, openDestinations } from './destinations.ts';
 export interface PartialDatabase {
   readonly component: string;
   readonly database: string;
-  /** `part`: half restored. `whole`: restored into its staging database. `in-place`: in use. */
-  readonly state: 'part' | 'whole' | 'in-place';
+  /** `partial`: half restored. `complete`: restored into its staging database. `in-place`: in use. */
+  readonly state: 'partial' | 'complete' | 'in-place';
 }
 
 /** Lists what an unfinished restore of this plan has left. Rejects like `openDestinations`. */
@@ -19,9 +19,9 @@ export async function listPartialDatabases(plan: RestorePlan, options: Destinati
       const { component } = destination.component;
       const { names, ...state } = await queryTargetState(destination);
       if (state.next === 'nothing') found.push({ component, database: names.database, state: 'in-place' });
-      if (state.next === 'switch') found.push({ component, database: names.beside, state: 'whole' });
+      if (state.next === 'switch') found.push({ component, database: names.beside, state: 'complete' });
       if (state.next === 'restore' && state.beside === 'leftover') {
-        found.push({ component, database: names.beside, state: 'part' });
+        found.push({ component, database: names.beside, state: 'partial' });
       }
     }
     return found;

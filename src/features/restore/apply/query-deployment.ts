@@ -1,24 +1,17 @@
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { parseEnv, promisify } from 'node:util';
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import { parseEnv } from 'node:util';
+import { runProgram } from '../../../io/process/program.ts';
+import type { Environment } from '../../shared/context.ts';
 
 /** A hanging daemon must not block a plan. */
 const TIMEOUT_MS = 5_000;
 
 /** The output of a program; undefined if it is not installed, fails or does not answer. */
-async function tryRunProgram(
-  env: Environment,
-  program: string,
-  ...args: readonly string[]
-): Promise<string | undefined> {
-  const options = { env: { ...env }, timeout: TIMEOUT_MS };
-  return promisify(execFile)(program, args, options).then(
-    ({ stdout }) => stdout,
-    () => undefined,
-  );
+async function tryRunProgram(environment: Environment, ...argv: readonly string[]): Promise<string | undefined> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const end = await runProgram({ argv, environment }, { signal }).catch(() => undefined);
+  return end?.status === 0 ? end.stdout.toString() : undefined;
 }
 
 /** Reads the variables of a `docker compose` folder, and the image tag of its containers. */

@@ -1,4 +1,4 @@
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -177,7 +177,7 @@ const createTakeover = (
   node,
   seq,
   to,
-  at: Instant.parse(clock.now().toISOString()),
+  at: toInstant(clock.now()),
   seen: [...seen],
   ...(statement && { statement }),
 });

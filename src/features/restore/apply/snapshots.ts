@@ -58,7 +58,7 @@ export interface SnapshotsRestored {
   /** Settings of the old instances that the new ones lack, one sentence each. */
   readonly dropped: readonly string[];
   /** Components whose positions could not be read: then the restored node is not checked. */
-  readonly unasked: readonly string[];
+  readonly positionsUnknown: readonly string[];
   /** The readings of the other components. */
   readonly readings: ReadonlyMap<string, Reading>;
 }
@@ -258,9 +258,9 @@ async function checkRestoredPositions(
   copies: readonly RestoredCopy[],
   { meaning, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
   { ask }: SnapshotRestoreOptions,
-): Promise<Pick<SnapshotsRestored, 'unasked' | 'readings'>> {
+): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];
-  const unasked: string[] = [];
+  const positionsUnknown: string[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
     // No set has a reading for a point in time.
@@ -268,12 +268,12 @@ async function checkRestoredPositions(
     const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);
     const facts = copy && (await ask(component, copy.endpoint, meaning.positions.queries));
-    if (copy !== undefined && facts === undefined) unasked.push(component);
+    if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
     const reading = facts === undefined ? attested : requireReading(component, role, facts, meaning);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
     restored.push({ component, role, attested, reading });
   }
-  // Missing readings are reported in `unasked`, so an unknown verdict is not an error then.
-  checkReadings(plan.set, restored, meaning, unasked.length > 0);
-  return { unasked, readings };
+  // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
+  checkReadings(plan.set, restored, meaning, positionsUnknown.length > 0);
+  return { positionsUnknown, readings };
 }

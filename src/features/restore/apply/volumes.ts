@@ -1,4 +1,4 @@
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import { type RestorePlan, toPlannedRestore } from '../../../core/restore/plan.ts';
 import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
 import { areReadingsConsistent, type Reading } from '../../../core/sets/positions.ts';
@@ -100,7 +100,7 @@ async function markRestored(
     artifact: component.artifact.sha256,
     plan: id,
     state: 'in-place',
-    at: Instant.parse(clock.now().toISOString()),
+    at: toInstant(clock.now()),
     fencedBy,
   };
   await server.comment(database, JSON.stringify(mark));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ChainRecord } from '../../../core/chain/chain.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatSetId, Instant } from '../../../core/names.ts';
+import { formatSetId, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import type { ClientPaths } from '../../../protocols/ethereum/restore/client-commands.ts';
@@ -46,7 +46,7 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
     ...options.places,
     binary: await findCompatibleClient(options.client, options.places, options.environment),
   };
-  const startedAt = Instant.parse(options.clock.now().toISOString());
+  const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const { vault, seq: wanted } = options;
   const head = await (wanted === undefined
@@ -69,7 +69,7 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
     set: formatSetId(node, seq),
     manifest: head.sha256,
     startedAt,
-    endedAt: Instant.parse(options.clock.now().toISOString()),
+    endedAt: toInstant(options.clock.now()),
     outcome: getOverallOutcome(steps),
     steps,
     rtoMilliseconds: steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0),

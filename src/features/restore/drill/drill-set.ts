@@ -1,5 +1,5 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import { isAbsence } from '../../../core/sets/absent-identities.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
@@ -47,7 +47,7 @@ export type DrillResult = Omit<DrillRecord, 'signer'>;
  * `IdentityNeeded`, the reason of `signal`, or a bug.
  */
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
-  const startedAt = Instant.parse(options.clock.now().toISOString());
+  const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const set = await verifySingleSet(node, seq, options);
   const steps: DrillStep[] = [];
@@ -66,7 +66,7 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
     set: set.report.set,
     manifest: set.manifest.sha256,
     startedAt,
-    endedAt: Instant.parse(options.clock.now().toISOString()),
+    endedAt: toInstant(options.clock.now()),
     outcome: getOverallOutcome(steps),
     steps,
     rtoMilliseconds: steps.reduce(

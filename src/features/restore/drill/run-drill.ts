@@ -51,7 +51,7 @@ export async function runDrill(ctx: VaultContext, request: DrillRequest): Promis
   if (deployed !== undefined) return deployed;
   const dir = request.dir === undefined ? undefined : await resolveDrillFolder(ctx, request.dir);
   const vault = await ctx.openVault();
-  const { node } = await applyDefaultNode(ctx, { ...request, ...ctx.access }, await listRestorableNodes(vault, set));
+  const { node } = await applyDefaultNode(ctx, request, await listRestorableNodes(vault, set));
   const options = {
     vault,
     publicKeys: await ctx.readTrustedKeys(),

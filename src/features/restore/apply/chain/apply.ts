@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isNativeError } from 'node:util/types';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
+import { getErrorCode } from '../../../../core/errors.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { getChainFileKey } from '../../../../vault/layout.ts';
@@ -103,9 +103,6 @@ async function claimDatadir(datadir: string, work: string): Promise<void> {
     throw new ClientFailed(`${datadir} cannot be created`, getErrorCode(error) ?? String(error));
   }
 }
-
-const getErrorCode = (error: unknown): string | undefined =>
-  isNativeError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 
 async function emptyFolder(folder: string): Promise<void> {
   for (const name of await listFolderEntries(folder)) await rm(join(folder, name), { recursive: true, force: true });

@@ -1,4 +1,4 @@
-import { startProgram } from '../../../../io/process/program.ts';
+import { runProgram } from '../../../../io/process/program.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
   LAST_PRE_POS_GETH,
@@ -14,16 +14,9 @@ const VERSION_TIMEOUT_MS = 10_000;
 
 /** The version that `geth version` prints, such as 1.17.8; undefined if it prints none. */
 export async function queryGethVersion(binary: string, environment: NodeJS.ProcessEnv): Promise<string | undefined> {
-  const program = startProgram({ argv: [binary, 'version'], environment });
-  program.stdin.end();
-  const timer = setTimeout(() => void program.stop(), VERSION_TIMEOUT_MS);
-  try {
-    const out = Buffer.concat(await Array.fromAsync(program.stdout as AsyncIterable<Buffer>)).toString();
-    await program.ended;
-    return /^Version: *(\d+\.\d+\.\d+)/m.exec(out)?.[1];
-  } finally {
-    clearTimeout(timer);
-  }
+  const signal = AbortSignal.timeout(VERSION_TIMEOUT_MS);
+  const end = await runProgram({ argv: [binary, 'version'], environment }, { signal }).catch(() => undefined);
+  return /^Version: *(\d+\.\d+\.\d+)/m.exec(end?.stdout.toString() ?? '')?.[1];
 }
 
 /** The path of the client's program. Rejects with `ClientMissing`; with `ClientTooNew` if it does not support the chain. */

@@ -1,5 +1,5 @@
 import { defineError } from '../../../../core/errors.ts';
-import { Instant } from '../../../../core/names.ts';
+import { toInstant } from '../../../../core/names.ts';
 import type { Clock, Signer } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
@@ -34,8 +34,8 @@ export async function approvePlan(
   await verifyPlannedSet(plan, options);
   await assertNoNewerSet(plan, options);
   const now = options.clock.now();
-  const at = Instant.parse(now.toISOString());
-  const until = Instant.parse(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000).toISOString());
+  const at = toInstant(now);
+  const until = toInstant(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000));
   return recordRestore(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
 }
 

@@ -1,3 +1,4 @@
+import { formatCount } from '../../../../core/format-count.ts';
 import type { Clock } from '../../../../core/ports.ts';
 import {
   type DatabaseServer,
@@ -69,7 +70,7 @@ export async function watchWriters(
         }
       }
     };
-    // A connection runs one query at a time.
+    // A connection runs one query at a time. After a failed poll all later ones reject too: a writer may be unseen.
     let last = Promise.resolve();
     const pollNext = () => {
       last = last.then(poll);
@@ -84,7 +85,8 @@ export async function watchWriters(
           if (writers.size > 0) throw new TargetInUse(name, [...writers]);
           if (!unreplaced.includes(destination)) continue;
           const more = rows === undefined ? 0 : ((await server.countChangedRows(name)) ?? rows) - rows;
-          if (more > 0) throw new TargetInUse(name, [`a program that has changed ${more} rows since ${since}`]);
+          if (more > 0)
+            throw new TargetInUse(name, [`a program that has changed ${formatCount(more, 'row')} since ${since}`]);
         }
       },
       end: async () => {

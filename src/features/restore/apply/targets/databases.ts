@@ -63,8 +63,8 @@ async function applyDatabases(job: SetJob): Promise<DatabasesRestored> {
 }
 
 const PARTIAL_STATES: Readonly<Record<PartialDatabase['state'], string>> = {
-  part: 'half restored, beside the one in use',
-  whole: 'restored, beside the one in use',
+  partial: 'half restored, beside the one in use',
+  complete: 'restored, beside the one in use',
   'in-place': 'in place',
 };
 

@@ -1,4 +1,4 @@
-import { Instant } from '../../../../core/names.ts';
+import { toInstant } from '../../../../core/names.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { computePlanDigest, recordRestore } from '../../../../vault/restores.ts';
@@ -40,7 +40,7 @@ export async function undoRds({ ctx, plan, request, options, guard }: SetJob): P
   if (applied.act === 'restored') {
     await recordRestore(vault, await openSigner(ctx), plan, {
       act: 'undone',
-      at: Instant.parse(ctx.clock.now().toISOString()),
+      at: toInstant(ctx.clock.now()),
       user: ctx.actor,
       by: fencedBy,
       databases: [

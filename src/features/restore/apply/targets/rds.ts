@@ -61,7 +61,7 @@ async function applyRds(job: SetJob): Promise<RdsRestored> {
   return {
     kind: 'rds-restored',
     // An instance whose positions could not be read is never reported as a success.
-    status: dumpStatus === 'restored' && snapshots.unasked.length > 0 ? 'unchecked' : dumpStatus,
+    status: dumpStatus === 'restored' && snapshots.positionsUnknown.length > 0 ? 'unchecked' : dumpStatus,
     plan,
     ...snapshots,
     ...toRestoredDumps(job, databases),

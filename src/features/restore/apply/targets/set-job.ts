@@ -67,7 +67,7 @@ async function assertNoFork(
   // The nodes of a network's plan are compared by `restore check`, once all of them are restored.
   if (plan.partOf !== undefined) return;
   const conflicts = await findNodeConflicts(ctx, listPlannedChoices(plan), trust);
-  const certain = conflicts.filter(({ isCertain: isProved }) => isProved).map(({ text }) => text);
+  const certain = conflicts.filter(({ isCertain }) => isCertain).map(({ text }) => text);
   if (certain.length > 0) throw new NetworkWouldFork(plan.node, plan.set, certain);
 }
 

@@ -1,93 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { formatSuggestion } from '../../core/nearest.ts';
-import { describeAbsence, findIdentitiesAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';
-import { getProtocol } from '../../protocols/registry.ts';
-import { openArtifact } from '../../vault/artifact.ts';
-import { findSet, listVaultNodes } from '../../vault/manifests.ts';
-import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
-import type { BaseContext, VaultContext } from '../shared/context.ts';
-import { openDecryption } from '../shared/decryption.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
-import { UsageError } from '../shared/usage-error.ts';
-import { assertValidSet, listFindingTexts } from './apply/valid-set.ts';
-import { applyDefaultNode, findNewestUsableSet } from './plan/choose-set.ts';
-
-/** The set to read a component from, and the key that decrypts it. */
-export interface ComponentSource {
-  /** `node/number`, a number, a slot, or `latest`; default: the newest usable set. */
-  readonly set?: string;
-  readonly node?: string;
-  /** An age identity file, or `kms`. */
-  readonly identity?: string;
-}
-
-/** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
-export async function openComponent(ctx: VaultContext, source: ComponentSource, component: string) {
-  const vault = await ctx.openVault();
-  const selection = await applyDefaultNode(ctx, source, await listVaultNodes(vault));
-  const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
-  const selected = await selectSet(ctx, selection, options);
-  const set = await resolveAbsence(ctx, selected, { component, isNamed: source.set !== undefined }, options);
-  const artifact = requireValidArtifact(set, component);
-  const { set: id, status } = set.report;
-  if (status !== 'proven') {
-    ctx.report({
-      type: 'warning',
-      message: `${id} is not verified here: ${listFindingTexts(set, 'unknown').join('; ')}`,
-    });
-  }
-  const bytes = openArtifact(vault, artifact, await openDecryption(ctx, source.identity));
-  return { set, artifact, bytes };
-}
-
-/** The named set, else the newest usable one. Warns of skipped sets. */
-async function selectSet(
-  ctx: BaseContext,
-  { set, node }: ComponentSource,
-  options: VerifySetOptions,
-): Promise<VerifiedSet> {
-  if (set !== undefined) {
-    const { value } = (await findSet(options.vault, set, node)).manifest;
-    return verifySingleSet(value.node, value.seq, options);
-  }
-  const newest = await findNewestUsableSet(node, ctx.clock.now(), options);
-  for (const { id, why } of newest.passedOver) {
-    ctx.report({ type: 'warning', message: `${id} is skipped: ${why.join('; ')}` });
-  }
-  return verifySingleSet(newest.node, newest.seq, options);
-}
-
-/** If the newest set has no identities and the user named no set, falls back to the last set that has them. */
-async function resolveAbsence(
-  ctx: BaseContext,
-  set: VerifiedSet,
-  { component, isNamed }: { readonly component: string; readonly isNamed: boolean },
-  options: VerifySetOptions,
-): Promise<VerifiedSet> {
-  const stored = set.proof.artifacts.find((each) => each.component === component);
-  if (stored === undefined || !isAbsence(stored.artifact)) return set;
-  const absence = findIdentitiesAbsence(set.manifest.value);
-  const { lastIn } = absence ?? {};
-  const why = `${set.report.set} has no ${component}: ${absence === undefined ? 'none' : describeAbsence(absence)}`;
-  if (isNamed || lastIn === undefined) {
-    throw new UsageError(why, lastIn === undefined ? 'No earlier set has them.' : `Take them from --set ${lastIn}.`);
-  }
-  ctx.report({ type: 'warning', message: `${why}; ${lastIn} has them` });
-  const { value } = (await findSet(options.vault, lastIn)).manifest;
-  return verifySingleSet(value.node, value.seq, options);
-}
-
-function requireValidArtifact(set: VerifiedSet, component: string) {
-  const { report, proof } = set;
-  assertValidSet(set);
-  const artifact = proof.artifacts.find((each) => each.component === component)?.artifact;
-  if (artifact !== undefined) return artifact;
-  const names = proof.artifacts.map((each) => each.component);
-  throw new UsageError(`set ${report.set} has no ${component}`, formatSuggestion(component, names));
-}
 
 /**
  * Writes a file that only its owner can read. Atomic, also after a kill, and never overwrites. Rejects with `FileExists` or
