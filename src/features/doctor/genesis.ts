@@ -1,5 +1,6 @@
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
+import { tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
@@ -49,14 +50,6 @@ function describeComparison(client: EthereumNode['client'], compared: number): s
   if (compared === 0) return '; no node shows its rules (admin_nodeInfo), so only a drill verifies them';
   const unseen = client === 'besu' ? '; Besu does not show its transitions, so only a drill verifies them' : '';
   return `, and has the rules of the nodes${unseen}`;
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 const isGenesis = (value: unknown): value is { readonly config: object } =>

@@ -1,10 +1,8 @@
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { findHaltError } from '../backup/halted-nodes.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
+import { readNewestManifest } from '../shared/newest-manifest.ts';
 import { type Check, collectFindings, type Finding } from './check.ts';
 
 /** The ledger-specific checks of all protocols. */
@@ -20,16 +18,10 @@ function createLedgerCheck(ledger: string, { id, title, run }: NodeCheck): Check
       // `haltedCheck` reports nodes that a backup has stopped.
       if ((await findHaltError(ctx, node.name)) !== undefined) continue;
       const ports = createNodePorts(ctx, () => clock.now(), signal);
-      const newestSet = () => newestReadable(vault, node.name);
+      const newestSet = () => readNewestManifest(vault, node.name);
       findings.push(...(await collectFindings(() => run(node, { ...ports, newestSet }))));
     }
     return findings;
   };
   return { id, title, run: checkNodes };
-}
-
-/** Reads the newest manifest of a node that is not damaged. */
-export async function newestReadable(vault: Vault, node: string): Promise<Manifest | undefined> {
-  for await (const { value } of readManifestsNewestFirst(vault, node)) return value;
-  return undefined;
 }

@@ -4,7 +4,8 @@ import type { Context } from '../shared/context.ts';
 import { listKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
-import { deliverLocally, isMemberDisabled, type LocalDelivery, recheckMissingDisks } from './local-delivery.ts';
+import { isMemberDisabled } from './disabled.ts';
+import { deliverLocally, type LocalDelivery, recheckMissingDisks } from './local-delivery.ts';
 import { openRegistry, requireMember } from './registry.ts';
 import { applyAction } from './update.ts';
 
@@ -33,7 +34,7 @@ export type DeliverResult = DeliveryStarted | DeliveryFinished;
 export async function deliverToMembers(ctx: Context, request: DeliverRequest): Promise<DeliverResult> {
   const registry = await openRegistry(ctx);
   const only = request.member === undefined ? undefined : await requireMember(registry, request.member);
-  if (only !== undefined && isMemberDisabled(registry, only)) {
+  if (only !== undefined && isMemberDisabled(ctx.config, only)) {
     const message = `${only.member} is disabled in the configuration (enabled: false)`;
     throw new UsageError(message, 'Remove that to deliver to it.');
   }

@@ -17,9 +17,9 @@ export interface DeployedDelivery {
 
 /** Undefined if the network is not deployed. Makes no network calls. */
 export async function openDeployedDelivery({
-  loaded: { config },
+  ctx: { config },
   clock,
-}: Pick<OpenRegistry, 'loaded' | 'clock'>): Promise<DeployedDelivery | undefined> {
+}: Pick<OpenRegistry, 'ctx' | 'clock'>): Promise<DeployedDelivery | undefined> {
   const { aws, network } = config;
   if (aws === undefined) return undefined;
   const { openExecutions } = await import('../../aws/executions.ts');

@@ -5,9 +5,9 @@ import { UsageError } from '../shared/usage-error.ts';
 import type { OpenRegistry } from './registry.ts';
 
 /** Rejects with `UsageError` if a member's folder contains, or is inside, a vault or another member's folder. */
-export async function assertSeparateFolder({ vault, loaded }: OpenRegistry, id: string, folder: string): Promise<void> {
+export async function assertSeparateFolder({ vault, ctx }: OpenRegistry, id: string, folder: string): Promise<void> {
   const realFolder = await resolveRealPath(folder);
-  const { config, path } = loaded;
+  const { config, path } = ctx;
   for (const each of [config.vault.folder, config.secondVault?.folder]) {
     if (each === undefined) continue;
     const vaultFolder = await resolveRealPath(path(each));

@@ -1,7 +1,7 @@
 import type { UnreadableMember } from '../../vault/members/members.ts';
 import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
-import { isMemberDisabled } from './local-delivery.ts';
+import { isMemberDisabled } from './disabled.ts';
 import { readMembersOverview } from './overview.ts';
 import { openRegistry } from './registry.ts';
 
@@ -20,13 +20,13 @@ export interface MemberList {
 /** Lists every member with its delivery progress. */
 export async function listMembers(ctx: Context): Promise<MemberList> {
   const registry = await openRegistry(ctx);
-  const { statuses, unreadable, lost: warnings } = await readMembersOverview(registry.vault);
+  const { statuses, unreadable, warnings } = await readMembersOverview(registry.vault);
   const isDamaged = unreadable.length > 0 || warnings.length > 0;
   const known = new Set([...statuses.map(({ member }) => String(member.member)), ...unreadable.map(({ id }) => id)]);
   return {
     status: isDamaged ? 'DAMAGED' : statuses.length === 0 ? 'NO_MEMBERS' : 'MEMBERS',
     vault: registry.vault.url,
-    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(registry, status.member) })),
+    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(ctx.config, status.member) })),
     unreadable,
     warnings,
     unregistered: (ctx.config.members ?? []).map(({ id }) => String(id)).filter((id) => !known.has(id)),

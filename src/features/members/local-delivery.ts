@@ -10,6 +10,7 @@ import type { BaseContext } from '../shared/context.ts';
 import { formatBytes } from '../shared/format.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
+import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
 
 export interface LocalDelivery {
@@ -30,7 +31,7 @@ export async function deliverLocally(
   registry: OpenRegistry,
   { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
 ): Promise<LocalDelivery> {
-  const signer = await openVaultSigner(registry.loaded, registry.vault);
+  const signer = await openVaultSigner(registry.ctx, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await listLocalMembers(registry, members)).filter(takes);
   const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
@@ -39,12 +40,6 @@ export async function deliverLocally(
   if (others.length > 0) throw others[0];
   return { ends, unreadable, damages: failures.filter(isDamage) };
 }
-
-/** Whether the config disables this member. A disabled member gets no deliveries, but may still leave. */
-export const isMemberDisabled = (
-  { loaded }: Pick<OpenRegistry, 'loaded'>,
-  { member }: Pick<Member, 'member'>,
-): boolean => loaded.config.members?.some(({ id, enabled }) => String(id) === member && !enabled) === true;
 
 /** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */
 export async function recheckMissingDisks(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
@@ -60,7 +55,7 @@ export async function listLocalMembers(
   const deployed = await openDeployedDelivery(registry);
   return members
     .map(({ value }) => value)
-    .filter((member) => deployed?.serves(member) !== true && !isMemberDisabled(registry, member));
+    .filter((member) => deployed?.serves(member) !== true && !isMemberDisabled(registry.ctx.config, member));
 }
 
 const PROGRESS_INTERVAL_MS = 5_000;

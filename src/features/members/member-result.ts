@@ -1,5 +1,5 @@
 import type { Member } from '../../core/members/members.ts';
-import { isMemberDisabled } from './local-delivery.ts';
+import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
 
 /** A member after a change. */
@@ -22,7 +22,7 @@ export const hasPassedCheck = ({ check }: Member): boolean => check !== null && 
 export function toMemberResult(registry: OpenRegistry, member: Member): MemberResult {
   const hasFailed = member.state !== 'left' && member.check !== null && !hasPassedCheck(member);
   const status = hasFailed ? 'CHECK_FAILED' : (member.state.toUpperCase() as Uppercase<Member['state']>);
-  return { status, member, isDisabled: isMemberDisabled(registry, member) };
+  return { status, member, isDisabled: isMemberDisabled(registry.ctx.config, member) };
 }
 
 export const toCheckStartedResult = (registry: OpenRegistry, member: Member, execution: string): MemberResult => ({

@@ -9,16 +9,16 @@ export interface MembersOverview {
   /** Members with a damaged registry, receipt or proof. */
   readonly unreadable: readonly UnreadableMember[];
   /** A warning for each damaged chain: the progress of its members is unknown. */
-  readonly lost: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 export async function readMembersOverview(vault: Vault): Promise<MembersOverview> {
   const { members, unreadable } = await readMembers(vault);
-  const lost: string[] = [];
+  const warnings: string[] = [];
   const { statuses, damaged } = await readMemberStatuses(
     vault,
     members.map(({ value }) => value),
-    (node, error) => void lost.push(`the progress of members with ${node} is unknown: ${getErrorMessage(error)}`),
+    (node, error) => void warnings.push(`the progress of members with ${node} is unknown: ${getErrorMessage(error)}`),
   );
-  return { statuses, unreadable: [...unreadable, ...damaged], lost };
+  return { statuses, unreadable: [...unreadable, ...damaged], warnings };
 }

@@ -1,11 +1,9 @@
 import { hostname } from 'node:os';
 import { type Member, MemberId } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readUserName } from '../../io/system/user.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
-import type { LoadedConfig } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
@@ -13,18 +11,17 @@ import { createDestinationOpener } from './open-destination.ts';
 
 /** The member registry in the config's vault, with the acting user and access to the members' destinations. */
 export interface OpenRegistry extends CheckPorts {
-  readonly loaded: LoadedConfig;
+  readonly ctx: Context;
   readonly vault: Vault;
 }
 
 /** Opens the config's vault for writing, and initializes it if it is new. */
 export async function openRegistry(ctx: Context): Promise<OpenRegistry> {
-  const { actor, clock, signal } = ctx;
-  const { config, path } = ctx;
+  const { actor, clock, signal, config, path } = ctx;
   const vault = await openWritableVault(config.vault, path);
   await claimVaultFormat(vault, config.network);
   return {
-    loaded: ctx,
+    ctx,
     vault,
     clock,
     signal,
@@ -34,14 +31,11 @@ export async function openRegistry(ctx: Context): Promise<OpenRegistry> {
   };
 }
 
-/** User and host, for the records of members. */
-export const whoActs = (): string => `${readUserName()}@${hostname()}`;
-
 /** Reads a registered member. Rejects with `UsageError` if there is none with this id. */
-export async function requireMember({ vault, loaded }: OpenRegistry, id: string): Promise<Member> {
+export async function requireMember({ vault, ctx }: OpenRegistry, id: string): Promise<Member> {
   const found = MemberId.safeParse(id).success ? await readMember(vault, id) : undefined;
   if (found !== undefined) return found.value;
-  const isInConfig = loaded.config.members?.some((each) => each.id === id) === true;
+  const isInConfig = ctx.config.members?.some((each) => each.id === id) === true;
   throw new UsageError(
     `${vault.url} has no member ${id}`,
     isInConfig ? `Register it: \`ledgerhold members add ${id}\`.` : 'See `ledgerhold members list`.',

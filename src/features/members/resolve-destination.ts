@@ -18,8 +18,8 @@ export interface DestinationOptions {
 }
 
 /** Builds and validates a member's destination from the options and the config. Throws `UsageError`. */
-export function resolveDestination(loaded: LoadedConfig, id: string, options: DestinationOptions): MemberDestination {
-  const { config, path } = loaded;
+export function resolveDestination(ctx: LoadedConfig, id: string, options: DestinationOptions): MemberDestination {
+  const { config, path } = ctx;
   if (!MemberId.safeParse(id).success) {
     throw new UsageError(
       `"${id}" is not a valid name for a member`,
@@ -60,7 +60,7 @@ export function resolveDestination(loaded: LoadedConfig, id: string, options: De
     ...(endpoint && { endpoint }),
   };
   const { data, error } = MemberDestination.safeParse(candidate);
-  if (data?.kind === 'bucket') assertUsableBucket(loaded, data);
+  if (data?.kind === 'bucket') assertUsableBucket(ctx, data);
   if (data !== undefined) return data;
   const issues = error?.issues.map(({ path: at, message }) => `--${at.join('.')}: ${message}`).join('; ');
   throw new UsageError(`${id} cannot have this bucket: ${issues}`, 'Correct it.');

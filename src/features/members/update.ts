@@ -38,8 +38,8 @@ export async function changeMemberSettings(ctx: Context, request: MemberSettings
   return toMemberResult(registry, member);
 }
 
-async function assertKnownChains({ vault, loaded }: OpenRegistry, chains: readonly string[]): Promise<void> {
-  const configured = loaded.config.nodes.filter(isChainNode).map(({ name }) => name);
+async function assertKnownChains({ vault, ctx }: OpenRegistry, chains: readonly string[]): Promise<void> {
+  const configured = ctx.config.nodes.filter(isChainNode).map(({ name }) => name);
   const known = await listKnownChains(vault, configured);
   const unknown = chains.find((name) => !known.includes(name));
   if (unknown === undefined) return;

@@ -10,6 +10,7 @@ import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { PROCESS_GONE, readNodeBackupStatus } from '../backup/node-status.ts';
 import { getNode, type LoadedConfig } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
+import { Interrupted } from '../shared/interrupted.ts';
 import { resolveProgramPath } from '../shared/paths.ts';
 import { type AlarmBoard, type Channel, createAlarmBoard, type KnownAlarms } from './alarm-board.ts';
 import { logWarning, type ServeContext } from './context.ts';
@@ -81,9 +82,6 @@ export function createPingPorts({ config }: LoadedConfig): Pick<ServePorts, 'pin
 
 const createHttpClient = (url: string) => createGuardedHttp(allowOrigins([url]));
 
-/** The error name that a lease records if a signal ended the run. */
-const INTERRUPTED = 'Interrupted';
-
 /** Takes over the alarms for failures that earlier processes recorded in the vault, and have already notified. */
 async function adoptFailures(ctx: ServeContext, nodes: readonly ServedNode[], alarms: AlarmBoard): Promise<void> {
   for (const { name } of nodes) {
@@ -92,7 +90,7 @@ async function adoptFailures(ctx: ServeContext, nodes: readonly ServedNode[], al
     const payloads = getPayloadNode(getNode(ctx.config, name));
     const failed = (await findLastFailure(ctx, name)) ?? (payloads && (await findLastFailure(ctx, payloads.name)));
     // No notification was sent for an interruption or a killed process.
-    if (failed === undefined || [INTERRUPTED, PROCESS_GONE].includes(failed.error)) continue;
+    if (failed === undefined || [Interrupted.name, PROCESS_GONE].includes(failed.error)) continue;
     alarms.adopt(getRunAlarm(failed.error), name, formatAlarmReason(failed.slot, failed.error));
   }
 }

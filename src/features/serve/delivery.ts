@@ -9,7 +9,8 @@ import { checkDueMembers } from '../../vault/members/check.ts';
 import type { DeliveryEnd } from '../../vault/members/deliver.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { readBackMember } from '../../vault/members/read-back-member.ts';
-import { deliverLocally, isMemberDisabled, listLocalMembers } from '../members/local-delivery.ts';
+import { isMemberDisabled } from '../members/disabled.ts';
+import { deliverLocally, listLocalMembers } from '../members/local-delivery.ts';
 import { readMembersOverview } from '../members/overview.ts';
 import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
@@ -149,13 +150,13 @@ async function readBackMembers({ registry, ctx, signal }: Round): Promise<void> 
 
 async function updateAlarms({ registry, ctx, alarms, signal }: Round): Promise<void> {
   const { vault, clock } = registry;
-  const { statuses, unreadable, lost } = await readMembersOverview(vault);
-  for (const line of lost) logProgress(ctx, line);
+  const { statuses, unreadable, warnings } = await readMembersOverview(vault);
+  for (const line of warnings) logProgress(ctx, line);
   for (const { id, fault } of unreadable) {
     await alarms.raise('MEMBER_SUSPENDED', id, fault.name, { what: fault.message, error: fault }, signal);
   }
   for (const { member, chains, lastReceiptAt } of statuses) {
-    if (isMemberDisabled(registry, member)) continue;
+    if (isMemberDisabled(ctx.config, member)) continue;
     const behindSince = chains.map((chain) => chain.behindSince);
     for (const [alarm, what] of Object.entries(
       evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()),
@@ -163,7 +164,7 @@ async function updateAlarms({ registry, ctx, alarms, signal }: Round): Promise<v
       const name = alarm as ServeAlarm;
       if (what !== undefined) await alarms.raise(name, member.member, member.fault?.name ?? '', { what }, signal);
       // With a damaged chain it is unknown if a member has everything.
-      else if (lost.length === 0) await alarms.clear(name, member.member, 'it has all of its files', signal);
+      else if (warnings.length === 0) await alarms.clear(name, member.member, 'it has all of its files', signal);
     }
   }
 }

@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Http, HttpCall } from '../../io/http.ts';
+import { withRetry } from '../../io/retry.ts';
 import { startAbortTimer } from '../../local/timers.ts';
 import { type Channel, type Notification, NotificationRefused } from './alarm-board.ts';
 
@@ -140,23 +141,21 @@ export interface CallOptions {
 /** Seconds between attempts. Three calls of at most 30 s take at most 96 s in all. */
 const RETRY_DELAYS = [1, 5] as const;
 
-async function callWithRetry(
-  { url, http, pause }: CallOptions,
-  signal: AbortSignal,
-  call: () => HttpCall,
-): Promise<void> {
-  for (let attempt = 0; ; attempt += 1) {
-    const failure = await findCallFailure(url, http(url, { ...call(), signal }), signal);
-    if (failure === undefined) return;
-    const seconds = failure.isRetryable ? RETRY_DELAYS[attempt] : undefined;
-    if (seconds === undefined) {
-      // The message leaves out the URL's path, which is often a secret.
-      const message = `${new URL(url).origin} did not accept a call: ${failure.why}`;
-      const Failure = failure.isRetryable ? NotificationFailed : NotificationRefused;
-      throw new Failure(message, 'Check the address under `notify`, and that it can be reached from here.');
-    }
-    await pause(seconds, signal);
-  }
+const callWithRetry = (options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> =>
+  withRetry(() => callOnce(options, { ...buildCall(), signal }, signal), {
+    delays: RETRY_DELAYS,
+    pause: (seconds) => options.pause(seconds, signal),
+    isRetryable: (error) => error instanceof NotificationFailed,
+  });
+
+/** Rejects with `NotificationFailed` if a retry may succeed, and else with `NotificationRefused`. */
+async function callOnce({ url, http }: CallOptions, call: HttpCall, signal: AbortSignal): Promise<void> {
+  const failure = await findCallFailure(url, http(url, call), signal);
+  if (failure === undefined) return;
+  // The message leaves out the URL's path, which is often a secret.
+  const message = `${new URL(url).origin} did not accept a call: ${failure.why}`;
+  const Failure = failure.isRetryable ? NotificationFailed : NotificationRefused;
+  throw new Failure(message, 'Check the address under `notify`, and that it can be reached from here.');
 }
 
 async function findCallFailure(

@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import { isSetNode } from '../../config/order.ts';
 import { getPayloadNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
@@ -46,13 +47,9 @@ export async function createCopyStep(ctx: ServeContext): Promise<SlotSteps['copy
   if (second.url === vault.url) {
     throw new UsageError(`vault and secondVault are both ${vault.url}`, 'Use another place for secondVault.');
   }
-  let last: Promise<unknown> = Promise.resolve();
-  return (signal) => {
-    // All nodes share the vaults, so one copy at a time is enough.
-    const copying = last.then(() => copyToSecondVault(ctx, secondVault, signal));
-    last = copying.catch(() => {});
-    return copying;
-  };
+  // All nodes share the vaults, so one copy at a time is enough.
+  const serially = pLimit(1);
+  return (signal) => serially(() => copyToSecondVault(ctx, secondVault, signal));
 }
 
 async function copyToSecondVault(ctx: ServeContext, location: VaultLocation, signal: AbortSignal): Promise<string[]> {

@@ -91,7 +91,7 @@ export async function runScheduler(
   const startedAt = ports.clock.now();
   const sealed = createTrigger();
   const loops = [
-    ...nodes.map((node) => runNodeLoop(node, startedAt, ports, limit, end.signal, sealed.ring)),
+    ...nodes.map((node) => runNodeLoop(node, startedAt, ports, limit, end.signal, sealed.fire)),
     runDeliveryLoop(ports, sealed, end),
     runWatchLoop(nodes, startedAt, ports, end.signal),
     ...watchReplication(ports, end.signal),
@@ -133,18 +133,18 @@ async function runNodeLoop(
   }
 }
 
-/** Creates a repeatable event: `ring` resolves the promise that `next` returned, and starts a new one. */
+/** Creates a repeatable event: `fire` resolves the promise that `next` returned, and starts a new one. */
 function createTrigger() {
-  let rung = Promise.withResolvers<void>();
-  const ring = () => {
-    rung.resolve();
-    rung = Promise.withResolvers();
+  let event = Promise.withResolvers<void>();
+  const fire = () => {
+    event.resolve();
+    event = Promise.withResolvers();
   };
-  return { ring, next: () => rung.promise };
+  return { fire, next: () => event.promise };
 }
 
 /**
- * Starts deliveries that run beside the backups and beside each other, so that a slow member delays nobody. Resolves after
+ * Starts deliveries that run in parallel with the backups and each other, so that a slow member delays nobody. Resolves after
  * all of them have ended. An error of one ends `serve`.
  */
 async function runDeliveryLoop(

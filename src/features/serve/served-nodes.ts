@@ -2,7 +2,7 @@ import { getInitialSettings, getIntervalSeconds } from '../../config/every.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { findDueSlot, getIntervalSeconds as settingsEvery } from '../../core/chain/settings.ts';
+import { findDueSlot, getIntervalSeconds as getChainIntervalSeconds } from '../../core/chain/settings.ts';
 import { createSchedule } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findContinuationSlot } from '../../vault/chain/newest-history.ts';
@@ -69,6 +69,6 @@ async function readChainSchedule(
   const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
   const { enabled, since } = settings;
   const slot = findDueSlot(settings, timeZone, now);
-  const every = createSchedule(settingsEvery(settings), timeZone);
+  const every = createSchedule(getChainIntervalSeconds(settings), timeZone);
   return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
 }

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { getErrorCode } from '../../core/errors.ts';
 import { assertNoForeignFiles, FolderTaken } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -58,7 +59,7 @@ async function writeIfAbsent(file: string, text: string): Promise<boolean> {
     await writeFile(file, text, { flag: 'wx' });
     return true;
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    if (getErrorCode(cause) === 'EEXIST') return false;
     throw new FileNotWritten(`${file} cannot be written`, 'Choose a folder that you may write to.', { cause });
   }
 }

@@ -65,7 +65,7 @@ export function withParts(text: string, { vault, signing, encryption }: Deployed
 function withPart(text: string, key: string, value: string): string {
   const { contents } = parseDocument(text);
   if (!isMap(contents)) throw new NotWritable(key, value);
-  const changed = splice(text, contents as YAMLMap<Ranged, Ranged>, key, value);
+  const changed = spliceYamlValue(text, contents as YAMLMap<Ranged, Ranged>, key, value);
   const after = parseDocument(changed);
   const isWritten = after.errors.length === 0 && JSON.stringify(after.toJS()[key]) === JSON.stringify(parse(value));
   if (!isWritten) throw new NotWritable(key, value);
@@ -106,7 +106,7 @@ interface Ranged {
 }
 
 /** Replaces the value, or adds the key before the nodes. */
-function splice(text: string, { items }: YAMLMap<Ranged, Ranged>, key: string, value: string): string {
+function spliceYamlValue(text: string, { items }: YAMLMap<Ranged, Ranged>, key: string, value: string): string {
   const [start, end] = items.find(({ key: { value: name } }) => name === key)?.value?.range ?? [];
   if (start !== undefined && end !== undefined) {
     const lineEnd = text.slice(start, end).endsWith('\n') ? '\n' : '';

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { ConfigMissing } from '../../config/missing.ts';
+import { tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -40,7 +41,7 @@ export async function importStackOutputs(
     const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
     throw new OutputsMissing(`the outputs ${outputs} cannot be read`, remedy, { cause });
   });
-  const parts = findDeployedParts(parseJson(outputsText), findNetworkName(text));
+  const parts = findDeployedParts(tryParseJson(outputsText), findNetworkName(text));
   const changed = withParts(text, parts);
   if (changed !== text) await writeFile(file, changed);
   return { file, parts, isChanged: changed !== text };
@@ -50,12 +51,3 @@ export const toStackOutputsJson = ({ file, parts }: ImportedOutputs): Json<typeo
   file,
   ...parts,
 });
-
-/** Undefined if it is not JSON. */
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}

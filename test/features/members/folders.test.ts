@@ -21,7 +21,7 @@ async function registered(config: object = {}): Promise<OpenRegistry> {
     what: 'register',
     destination: { kind: 'folder', path: join(home, 'share') },
   });
-  return { ...registry, loaded: { config: { vault: {}, ...config }, path: (path: string) => path } } as never;
+  return { ...registry, ctx: { config: { vault: {}, ...config }, path: (path: string) => path } } as never;
 }
 
 test.each(['share', 'share/inner', '.'])(

@@ -14,7 +14,7 @@ function* formatVaultCheck({ url, checkedAt, damage }: VaultCheck): Generator<st
 }
 
 function describeLag({ connected, newerVersion }: ReplicaStatus): string {
-  if (newerVersion !== undefined) return `the replica lacks the changes up to version ${newerVersion}`;
+  if (newerVersion !== undefined) return `the replica is missing the changes up to version ${newerVersion}`;
   return connected
     ? 'none: the node waits for each change'
     : 'unknown: the node is not connected. It is stopped, waits, or runs without the plugin';

@@ -1,18 +1,7 @@
-import {
-  describeAbsence,
-  describeAbsenceLoss,
-  findIdentitiesAbsence,
-  getIdentitiesState,
-} from '../../../core/sets/absent-identities.ts';
+import { describeAbsence, describeAbsenceLoss, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 
 type ManifestFacts = Pick<Manifest, 'components' | 'facts'>;
-
-/** The state of the identities for programs. Empty if the ledger has none. */
-export function identitiesNoun(manifest: ManifestFacts): { readonly identities?: object } {
-  const identities = getIdentitiesState(manifest);
-  return identities === undefined ? {} : { identities };
-}
 
 /** Rows for a set without identities: the reason, the consequence and the remedy. */
 export function buildIdentitiesRows(manifest: ManifestFacts): [string, string][] {

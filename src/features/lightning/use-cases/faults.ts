@@ -27,7 +27,7 @@ export function findStatusFault({
       what: `${node} could not be restored now: ${failure}`,
       remedy:
         newerVersion === undefined
-          ? 'Keep the node running: its own database is whole. Stop it, run `ledgerhold lightning snapshot`, and start it again.'
+          ? 'Keep the node running: its own database is intact. Stop it, run `ledgerhold lightning snapshot`, and start it again.'
           : 'Only the node’s own database is the newest. Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
     };
   }

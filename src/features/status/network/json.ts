@@ -6,10 +6,15 @@ import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { Takeover } from '../../../core/restore/takeover.ts';
 import { DrillRecord, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import { Lease } from '../../../core/sets/manifest.ts';
+import {
+  MemberStatusJson,
+  toMemberStatusJson,
+  toUnreadableMemberJson,
+  UnreadableMemberJson,
+} from '../../members/json.ts';
 import type { Json } from '../../shared/json.ts';
 import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
 import type { ChainStatus } from './chain-status.ts';
-import { MemberStatusJson, toMemberStatusJson, toUnreadableMemberJson, UnreadableMemberJson } from './member-json.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { NetworkStatus } from './status.ts';
 

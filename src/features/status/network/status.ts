@@ -7,7 +7,7 @@ import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 import { findHaltError } from '../../backup/halted-nodes.ts';
 import { listSourceWarnings } from '../../backup/source-addresses.ts';
-import { isMemberDisabled } from '../../members/local-delivery.ts';
+import { isMemberDisabled } from '../../members/disabled.ts';
 import { readMembersOverview } from '../../members/overview.ts';
 import type { Context } from '../../shared/context.ts';
 import { listKeyWarnings } from '../../shared/signing-keys.ts';
@@ -48,17 +48,17 @@ export async function readNetworkStatus(
   const times = { now, configuredAt };
   const nodes = await readNodeStatuses(ctx, times, readExternalState);
   const chains = await Promise.all(config.nodes.filter(isChainNode).map((node) => readChainStatus(vault, node, times)));
-  const { statuses, unreadable, lost } = await readMembersOverview(vault);
+  const { statuses, unreadable, warnings: unknownProgress } = await readMembersOverview(vault);
   return {
-    status: unreadable.length + lost.length > 0 ? 'DAMAGED' : summarizeBackups([...nodes, ...chains]),
+    status: unreadable.length + unknownProgress.length > 0 ? 'DAMAGED' : summarizeBackups([...nodes, ...chains]),
     network: config.network,
     vault: vault.url,
     now,
     nodes,
     chains,
-    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled({ loaded: ctx }, status.member) })),
+    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(config, status.member) })),
     unreadableMembers: unreadable,
-    unknownProgress: lost,
+    unknownProgress,
     warnings: [
       ...chains.flatMap((chain) => listChainWarnings(chain, now)),
       ...(await listStoppedNodeWarnings(ctx)),
