@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { run } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
-import { type TerminationSignal } from '../src/features/shared/interrupted.ts';
+import type { TerminationSignal } from '../src/features/shared/interrupted.ts';
 import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import { createOutput } from '../src/io/output.ts';
 import { hasProxyVariable } from '../src/io/proxy.ts';
@@ -13,26 +13,26 @@ const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', 
   readonly engines: { readonly node: string };
 };
 
-/** Calls `end` at the first signal that asks us to end. A second one means it: no clean end any more. */
+/** Calls `end` on the first termination signal. A second signal exits at once, without cleaning up. */
 function onSignal(end: (signal: TerminationSignal) => void): () => void {
-  let asked = false;
-  const forget = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
+  let isEnding = false;
+  const removers = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
     const handler = () => {
-      if (asked) exitImmediately(SIGNAL_CODES[signal]);
-      asked = true;
+      if (isEnding) exitImmediately(SIGNAL_CODES[signal]);
+      isEnding = true;
       end(signal);
     };
     process.on(signal, handler);
     return () => process.off(signal, handler);
   });
   return () => {
-    for (const each of forget) each();
+    for (const remove of removers) remove();
   };
 }
 
-/** A Node that is too old would fail later and say nothing that helps. */
-function tooOld(wanted: string): boolean {
-  const [major = 0, minor = 0] = wanted.replace(/^>=/, '').split('.').map(Number);
+/** Checked first, because an old Node would fail later with an unhelpful error. */
+function isNodeTooOld(required: string): boolean {
+  const [major = 0, minor = 0] = required.replace(/^>=/, '').split('.').map(Number);
   const [ownMajor = 0, ownMinor = 0] = process.versions.node.split('.').map(Number);
   return ownMajor < major || (ownMajor === major && ownMinor < minor);
 }
@@ -40,8 +40,8 @@ function tooOld(wanted: string): boolean {
 const stdout = createOutput(process.stdout);
 const stderr = createOutput(process.stderr);
 
-/** Ends the process when all that it said is through. */
-async function end(code: ExitCode): Promise<never> {
+/** Exits after all output is written. Lost output turns a success into an external failure. */
+async function flushAndExit(code: ExitCode): Promise<never> {
   const lost = await stdout.flush();
   if (lost !== undefined)
     stderr.write(
@@ -51,13 +51,13 @@ async function end(code: ExitCode): Promise<never> {
   exitProcess(lost !== undefined && code === 0 ? 4 : code);
 }
 
-if (tooOld(engines.node)) {
+if (isNodeTooOld(engines.node)) {
   stderr.write(`ledgerhold needs Node ${engines.node}; this is ${process.versions.node}.\n`);
-  await end(2);
+  await flushAndExit(2);
 }
 enlargeDiskThreadPool(process.env);
 muteSqliteWarning();
-// Loaded where it is needed: it brings a part of the SDK.
+// Imported only if a proxy is set, because it loads part of the AWS SDK.
 if (hasProxyVariable(process.env)) (await import('../src/aws/proxy-handler.ts')).configureProxyFromEnv(process.env);
 const code = await run(process.argv.slice(2), {
   version,
@@ -69,4 +69,4 @@ const code = await run(process.argv.slice(2), {
   stderr: process.stderr,
   onSignal,
 });
-await end(code);
+await flushAndExit(code);

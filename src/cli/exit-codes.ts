@@ -1,6 +1,5 @@
 import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
 import { Interrupted } from '../features/shared/interrupted.ts';
-import type { DeliveryEnd } from '../vault/members/deliver.ts';
 
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
 export const EXIT_CODES = [
@@ -17,22 +16,12 @@ export const EXIT_CODES = [
 
 export type ExitCode = (typeof EXIT_CODES)[number]['code'];
 
-const BY_KIND: Readonly<Record<ErrorKind, ExitCode>> = {
+export const KIND_EXIT_CODES: Readonly<Record<ErrorKind, ExitCode>> = {
   violation: 1,
   usage: 2,
   unknown: 3,
   external: 4,
   refused: 5,
-};
-
-/** The exit code for each outcome of a delivery. A paused delivery is not a failure. */
-export const DELIVERY_EXITS: Readonly<Record<DeliveryEnd['outcome'], ExitCode>> = {
-  whole: 0,
-  off: 0,
-  more: 4,
-  failed: 4,
-  later: 4,
-  suspended: 5,
 };
 
 /** The signals that end the process cleanly, with their exit codes. */
@@ -41,7 +30,7 @@ export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
 /** The exit code of an error. Any error that is not a `LedgerholdError` is a bug. */
 export function getExitCode(error: unknown): ExitCode {
   if (error instanceof Interrupted) return SIGNAL_CODES[error.signal];
-  return error instanceof LedgerholdError ? BY_KIND[error.kind] : 70;
+  return error instanceof LedgerholdError ? KIND_EXIT_CODES[error.kind] : 70;
 }
 
 /** When several exit codes apply, the one that comes first here wins. */

@@ -1,7 +1,5 @@
-import type { ErrorKind } from '../core/errors.ts';
 import type { Status } from '../vault/verify/verify.ts';
 import type { CommandResult } from './command.ts';
-import type { ExitCode } from './exit-codes.ts';
 
 /** The exit code and the JSON code for each result of a verification. */
 export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 'code'>>> = {
@@ -10,10 +8,4 @@ export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 
   unknown: { exit: 3, code: 'UNKNOWN' },
 };
 
-export const KIND_EXIT_CODES: Readonly<Record<ErrorKind, ExitCode>> = {
-  violation: 1,
-  usage: 2,
-  unknown: 3,
-  external: 4,
-  refused: 5,
-};
+export { KIND_EXIT_CODES } from './exit-codes.ts';

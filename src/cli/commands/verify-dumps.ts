@@ -1,8 +1,8 @@
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { DumpsJson, toDumpsJson } from '../../features/verify/dumps-json.ts';
 import { verifyDumps } from '../../features/verify/verify-dumps.ts';
+import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult } from '../command.ts';
-import { createBaseContext } from '../context.ts';
 import { formatDumpsResult } from '../render/sets/dumps.ts';
 import { STATUS_CODES } from '../status-codes.ts';
 

@@ -4,7 +4,7 @@ import { toPrintableLine } from '../../core/printable.ts';
 import { formatProgress, type ProgressView } from './progress.ts';
 import type { Sink } from './screen.ts';
 
-/** Listr2 writes to stdout, where our results are. This makes it draw on stderr. */
+/** Makes listr2 draw even if stdout is not a terminal: the bars go to stderr, because stdout has the results. */
 class Bars extends DefaultRenderer {
   static override nonTTY = true;
 }
@@ -14,14 +14,14 @@ interface Line {
   readonly task: ListrTask;
   begin(): void;
   draw(text: string): void;
-  /** A line that has not begun is shown as left out. */
+  /** A line that has not begun is shown as skipped. */
   end(): void;
   fail(why: string): void;
 }
 
 /** Progress bars for a terminal, one line for each name. */
 export function barProgress(stderr: Sink, names: readonly string[]): ProgressView {
-  const lines = new Map(names.map((name) => [name, lineOf(name)]));
+  const lines = new Map(names.map((name) => [name, createLine(name)]));
   const stream = stderr as unknown as WriteStream;
   const logger = new ListrLogger({ processOutput: new ProcessOutput(stream, stream) });
   const list = new Listr(
@@ -44,7 +44,7 @@ export function barProgress(stderr: Sink, names: readonly string[]): ProgressVie
   };
 }
 
-function lineOf(name: string): Line {
+function createLine(name: string): Line {
   const ended = Promise.withResolvers<void>();
   // The task may fail before listr2 awaits it.
   ended.promise.catch(() => {});
@@ -64,11 +64,11 @@ function lineOf(name: string): Line {
   return {
     task: {
       title,
-      task: async (_context, given) => {
-        wrapper = given;
+      task: async (_context, taskWrapper) => {
+        wrapper = taskWrapper;
         show();
         await ended.promise;
-        if (!begun) given.skip();
+        if (!begun) taskWrapper.skip();
       },
     },
     draw,

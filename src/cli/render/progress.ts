@@ -1,5 +1,6 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import type { Progress } from '../../core/ports.ts';
-import { formatBytes, formatSeconds } from '../../features/shared/format.ts';
+import { formatSeconds } from '../../features/shared/format.ts';
 
 /** Live progress of several named tasks. */
 export interface ProgressView {

@@ -3,7 +3,7 @@ import type { CommandResult, GlobalFlags } from '../command.ts';
 import { formatFailure, toFailureJson } from './failure.ts';
 import { createPlainProgress, type ProgressView } from './progress.ts';
 
-/** The part of a process stream that this needs. */
+/** The part of a process stream that the screen needs. */
 export interface Sink {
   /** Calls `done` when the text is written, or with an error. */
   write(text: string, done?: (error?: Error | null) => void): unknown;
@@ -15,7 +15,10 @@ export interface Streams {
   readonly stderr: Sink;
 }
 
-/** Only this prints: results to stdout, everything else to stderr. Escapes control characters, so that a line stays one. */
+/**
+ * All output goes through the screen: results to stdout, everything else to stderr. Control characters are escaped, so
+ * that a message cannot span several lines.
+ */
 export interface Screen {
   note(line: string): void;
   warn(line: string): void;
@@ -43,8 +46,8 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
       const { barProgress } = await import('./bars.ts');
       return barProgress(stderr, names);
     },
-    result: ({ exit, code, data: nouns, text, isDocument }) => {
-      if (flags.json) writeJson({ ok: exit === 0, code, ...nouns });
+    result: ({ exit, code, data, text, isDocument }) => {
+      if (flags.json) writeJson({ ok: exit === 0, code, ...data });
       else
         for (const line of text)
           stdout.write(`${isDocument === true ? escapeInvisible(line) : toPrintableLine(line)}\n`);

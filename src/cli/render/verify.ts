@@ -1,7 +1,7 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
-import { formatBytes } from '../../features/shared/format.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
 import type { MemberReport } from '../../vault/members/verify-deliveries.ts';

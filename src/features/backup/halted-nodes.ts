@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { isSetNode } from '../../config/order.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
+import { getErrorCode } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { runCommand } from '../../io/process/command.ts';
 import { isLocalHolderDead } from '../../local/holder.ts';
@@ -27,15 +28,15 @@ export const WRITERS = 'writers';
 const getHaltFolder = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
 
 /** Creates the ports for stopping and starting the config's services. Halt notes are stored next to the config. */
-export function createHaltPorts(loaded: LoadedConfig, clock: Clock): HaltPorts {
-  const options = { cwd: loaded.path('.'), env: omitSecretVariables(loaded.secrets.env, loaded.config) };
+export function createHaltPorts(ctx: LoadedConfig, clock: Clock): HaltPorts {
+  const options = { cwd: ctx.path('.'), env: omitSecretVariables(ctx.secrets.env, ctx.config) };
   // This signal never aborts: starting a service must not be interrupted, and has its own timeouts.
   const { signal } = new AbortController();
   return {
-    folder: getHaltFolder(loaded),
+    folder: getHaltFolder(ctx),
     clock,
     service: {
-      ...createNodePorts(loaded, () => clock.now(), signal),
+      ...createNodePorts(ctx, () => clock.now(), signal),
       run: (command, withinSeconds) => runCommand(command, withinSeconds, options),
     },
   };
@@ -50,13 +51,13 @@ export interface RestartReport {
 
 /** Starts the nodes that a killed backup left stopped, and opens the gates that a killed restore left closed. */
 export async function restartStoppedNodes(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   clock: Clock,
   note: (line: string) => void = () => {},
 ): Promise<RestartReport[]> {
-  const nodes = loaded.config.nodes.filter(isSetNode);
+  const nodes = ctx.config.nodes.filter(isSetNode);
   const results = await restartHaltedServices(
-    createHaltPorts(loaded, clock),
+    createHaltPorts(ctx, clock),
     ({ node, component }) => {
       const found = nodes.find(({ name }) => name === node);
       if (found !== undefined && component === WRITERS) return getSetLedger(found.protocol).writers?.(found);
@@ -87,11 +88,11 @@ export async function restartStoppedNodes(
  * must not prevent the backup of the others. Call it before running backups.
  */
 export async function restartStoppedNodesOrWarn(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   clock: Clock,
   warn: (line: string) => void,
 ): Promise<void> {
-  for (const { text, remedy } of await restartStoppedNodes(loaded, clock, warn)) {
+  for (const { text, remedy } of await restartStoppedNodes(ctx, clock, warn)) {
     warn(remedy === undefined ? text : `${text}. ${remedy}`);
   }
 }
@@ -99,8 +100,8 @@ export async function restartStoppedNodesOrWarn(
 const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
 
 /** Returns the error that explains that a backup has stopped the node. Undefined if none has. */
-export async function findHaltError(loaded: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
-  const folder = getHaltFolder(loaded);
+export async function findHaltError(ctx: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
+  const folder = getHaltFolder(ctx);
   const names = await readdir(folder).catch(ignoreMissingFile<string[]>([]));
   for (const name of names.filter((each) => each.endsWith('.json'))) {
     const file = join(folder, name);
@@ -117,7 +118,7 @@ export async function findHaltError(loaded: LoadedConfig, node: string): Promise
 /** Returns a fallback for a missing file: the run that wrote a halt note may just have removed it. */
 const ignoreMissingFile =
   <T>(fallback: T) =>
-  (error: NodeJS.ErrnoException): T => {
-    if (error.code === 'ENOENT') return fallback;
+  (error: unknown): T => {
+    if (getErrorCode(error) === 'ENOENT') return fallback;
     throw error;
   };

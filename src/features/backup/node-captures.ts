@@ -32,14 +32,14 @@ import { checkVolume, inspectVolume, snapshotVolume } from './volumes/snapshots.
  * snapshot that these captures start.
  */
 export function createNodeCaptures(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts,
   onBegun: (snapshot: PendingSnapshot) => void = () => {},
 ): (component: string) => LocalCapture {
   const { node, databases } = prepared;
-  const env = omitSecretVariables(ports.env, loaded.config);
-  const quiesce = ports.dumper === undefined ? createQuiesce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
+  const env = omitSecretVariables(ports.env, ctx.config);
+  const quiesce = ports.dumper === undefined ? createQuiesce(ctx, prepared, { ...ports, env, onBegun }) : undefined;
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
@@ -48,9 +48,9 @@ export function createNodeCaptures(
     }
     const inRds = listRdsSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quiesce !== undefined)
-      return createServerCapture(inRds, quiesce, loaded, prepared, { ...ports, env });
+      return createServerCapture(inRds, quiesce, ctx, prepared, { ...ports, env });
     const fetched = listFetchedComponents(node).find((each) => each.component === component);
-    if (fetched !== undefined) return createFetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
+    if (fetched !== undefined) return createFetchedCapture(ctx, prepared, fetched, { ...ports, onBegun });
     throw new Error(`no capture for ${component}: the config was not prepared with it`);
   };
 }
@@ -89,19 +89,19 @@ function createDatabaseCapture(
 
 /** Creates the capture of a component that the ledger's own code fetches, such as identities or a state folder. */
 function createFetchedCapture(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   fetched: Fetched,
   ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
 ): LocalCapture {
-  const recipients = sha256(toCanonicalBytes(loaded.config.encryption));
-  const environment = omitSecretVariables(ports.env, loaded.config);
+  const recipients = sha256(toCanonicalBytes(ctx.config.encryption));
+  const environment = omitSecretVariables(ports.env, ctx.config);
   const { volume } = fetched;
   return {
     source: fetched.source,
     ...(volume && { check: async (signal) => void (await inspectVolume(volume, { environment, signal })) }),
     take: async (order, { signal, progress }) => {
-      const halt = await findHaltError(loaded, order.node);
+      const halt = await findHaltError(ctx, order.node);
       if (halt !== undefined) throw halt;
       const onBytes = (bytes: number) => progress({ bytes });
       // The reusable chunks are read first, so that this adds nothing to the time that the service is stopped.
@@ -113,14 +113,14 @@ function createFetchedCapture(
       const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
       const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
       const captured = await fetched.capture({
-        ...createNodePorts(loaded, () => ports.clock.now(), signal),
+        ...createNodePorts(ctx, () => ports.clock.now(), signal),
         environment,
         snapshot: (volume) => snapshotVolume(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCapture(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),
         withServiceStopped: (work) => {
           if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
-          return withServiceStopped(order, fetched.halts, createHaltPorts(loaded, ports.clock), signal, work);
+          return withServiceStopped(order, fetched.halts, createHaltPorts(ctx, ports.clock), signal, work);
         },
         readIdentity: (role) => readDatabaseIdentity(role, prepared, ports.env),
         recordAbsence: (why, identity) => captureAbsence(order, why, identity, ports),

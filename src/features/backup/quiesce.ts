@@ -38,7 +38,7 @@ const POLL_MS = 5_000;
  * result. Undefined if the config does not say how to stop the writers.
  */
 export function createQuiesce(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
 ): Quiesce | undefined {
@@ -70,7 +70,7 @@ export function createQuiesce(
   };
   let quiet: ReturnType<Quiesce> | undefined;
   const begin = async (order: CaptureOrder, control: CaptureControl) => {
-    const databases = await listDatabasesInOrder(loaded, prepared);
+    const databases = await listDatabasesInOrder(ctx, prepared);
     const target = { node: order.node, component: WRITERS };
     const snapshotContext = { attempt: order, environment: env, signal: control.signal, onBegun };
     return captureQuiesced(databases, {
@@ -78,7 +78,7 @@ export function createQuiesce(
       clock,
       signal: control.signal,
       withWritersStopped: (work) =>
-        withServiceStopped(target, writers, createHaltPorts(loaded, clock), control.signal, work),
+        withServiceStopped(target, writers, createHaltPorts(ctx, clock), control.signal, work),
       captureServers: async (assertStillQuiet) => {
         const volumes = await snapshotVolumes(getDatabaseVolumes(node), snapshotContext);
         return { volumes, rds: await captureRds(order, control, assertStillQuiet) };
@@ -108,7 +108,7 @@ function buildServerOrder(
 }
 
 /** Lists the node's databases in capture order. Calls RDS once for each database that is there. */
-async function listDatabasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
+async function listDatabasesInOrder(ctx: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
   const volumes = getDatabaseVolumes(node);
   const found: QuietDatabase[] = [];
@@ -122,16 +122,16 @@ async function listDatabasesInOrder(loaded: LoadedConfig, prepared: PreparedNode
     found.push({
       component,
       readPositions,
-      source: source ?? (await resolveRdsSource(loaded, prepared, component)),
+      source: source ?? (await resolveRdsSource(ctx, prepared, component)),
       ...(withServer && { withServer }),
     });
   }
   return found;
 }
 
-async function resolveRdsSource(loaded: LoadedConfig, { node }: PreparedNode, name: string): Promise<PostgresSource> {
+async function resolveRdsSource(ctx: LoadedConfig, { node }: PreparedNode, name: string): Promise<PostgresSource> {
   const component = { id: `${node.name}/${name}`, component: ComponentName.parse(name), config: node };
-  const database = await findRdsDatabase(loaded, component, undefined);
+  const database = await findRdsDatabase(ctx, component, undefined);
   if (typeof database === 'string') throw new SourceUnusable(database, 'Check the database in RDS.');
   return database.source;
 }
@@ -140,7 +140,7 @@ async function resolveRdsSource(loaded: LoadedConfig, { node }: PreparedNode, na
 export function createServerCapture(
   { component, kind, id }: SnapshotSource,
   quiesce: Quiesce,
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   { vault, clock, env }: CapturePorts,
 ): LocalCapture {
@@ -150,7 +150,7 @@ export function createServerCapture(
     check: async () => {
       const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
       await openServerCaptures(vault, clock).check({ kind, id });
-      const source = await resolveRdsSource(loaded, prepared, component);
+      const source = await resolveRdsSource(ctx, prepared, component);
       await (await openSession(parseConnection(source), { environment: env })).close();
     },
     take: async (order, control) => {

@@ -63,24 +63,24 @@ export const NotBuilt = defineError('NotBuilt', 'usage');
 
 /** Runs the backup workflow once in this process. Rejects with the error that ended it; no set is then added. */
 export async function runBackup(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
   { clock, env, signal, onCapture, dumper, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
-  await restartStoppedNodesOrWarn(loaded, clock, warn);
-  const run = buildRun(loaded, prepared, request.slot, request.reason);
-  const { folder: vaultFolder } = loaded.config.vault;
-  const vault = await openWritableVault(loaded.config.vault, loaded.path);
+  await restartStoppedNodesOrWarn(ctx, clock, warn);
+  const run = buildRun(ctx, prepared, request.slot, request.reason);
+  const { folder: vaultFolder } = ctx.config.vault;
+  const vault = await openWritableVault(ctx.config.vault, ctx.path);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
   const oldNode = await findOldNodeWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
-  const signer = await openVaultSigner(loaded, vault);
-  const encryption = await openEncryption(loaded);
+  const signer = await openVaultSigner(ctx, vault);
+  const encryption = await openEncryption(ctx);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
-  const captures = createNodeCaptures(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
+  const captures = createNodeCaptures(ctx, prepared, ports, (snapshot) => taken.push(snapshot));
   const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {
     vault,
     clock,
@@ -92,13 +92,13 @@ export async function runBackup(
   });
   const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {
     const { reason } = signal;
-    const halt = reason instanceof Interrupted ? await findHaltError(loaded, run.node) : undefined;
+    const halt = reason instanceof Interrupted ? await findHaltError(ctx, run.node) : undefined;
     if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
     for (const line of await removeFailedRunSnapshots(taken, { vault, node: run.node, since })) warn(line);
     throw error;
   });
   const result = await readBackupResult(vault, run.node, request.slot, await done);
-  if (vaultFolder !== undefined) await refillReserve(loaded.path(vaultFolder));
+  if (vaultFolder !== undefined) await refillReserve(ctx.path(vaultFolder));
   return result;
 }
 

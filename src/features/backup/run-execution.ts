@@ -7,6 +7,7 @@ import {
   type Executions,
   FailedOnAws,
 } from '../../core/executions.ts';
+import { tryParseJson } from '../../core/json.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/interrupted.ts';
 import { lookUpError } from './aws/error-docs.ts';
@@ -89,9 +90,5 @@ async function requireOutput({ id, status, output, error }: Execution, messages:
 
 /** A Lambda reports its cause as JSON with a message. Step Functions reports the message itself. */
 function parseCauseMessage(cause: string): string {
-  try {
-    return z.object({ errorMessage: z.string() }).parse(JSON.parse(cause)).errorMessage;
-  } catch {
-    return cause;
-  }
+  return z.object({ errorMessage: z.string() }).safeParse(tryParseJson(cause)).data?.errorMessage ?? cause;
 }

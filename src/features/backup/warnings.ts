@@ -15,32 +15,28 @@ import type { PreparedNode } from '../shared/nodes.ts';
 import { listKeyWarnings } from '../shared/signing-keys.ts';
 
 /** Lists the risks of backing up a node with this config. `plan` and `backup` always show them. */
-export async function listBackupWarnings(
-  loaded: LoadedConfig,
-  prepared: PreparedNode,
-  vault?: Vault,
-): Promise<string[]> {
+export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
   const unencrypted =
     'encryption: none: every reader of the vault can read the node’s private keys. Give encryption.recipients.';
   return [
-    ...(writesUnencrypted(loaded.config, prepared.node) ? [unencrypted] : []),
-    ...(await listNodeWarnings(loaded, prepared)),
-    ...(await listKeyWarnings(loaded, vault)),
+    ...(writesUnencrypted(ctx.config, prepared.node) ? [unencrypted] : []),
+    ...(await listNodeWarnings(ctx, prepared)),
+    ...(await listKeyWarnings(ctx, vault)),
   ];
 }
 
 /** Lists the risks that are specific to one node. `addresses` are this machine's IP addresses. */
 export async function listNodeWarnings(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   prepared: PreparedNode,
   addresses: readonly string[] = listLocalAddresses(),
 ): Promise<string[]> {
-  const { vault } = loaded.config;
+  const { vault } = ctx.config;
   const { node } = prepared;
   const volumes = [...getDatabaseVolumes(node).keys()];
   const isLocalHost = (host: string) => LOOPBACK.test(host) || addresses.includes(host);
-  const isLocal = (location: VaultLocation) => isLocalVault(location, loaded, isLocalHost);
-  const { secondVault } = loaded.config;
+  const isLocal = (location: VaultLocation) => isLocalVault(location, ctx, isLocalHost);
+  const { secondVault } = ctx.config;
   const secondElsewhere = secondVault !== undefined && !(await isLocal(secondVault));
   const sharesHost = isLocalNode(prepared, isLocalHost) && (await isLocal(vault)) && !secondElsewhere;
   const at = vault.folder ?? 'the vault';
@@ -49,7 +45,7 @@ export async function listNodeWarnings(
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),
     ...(sharesHost ? [sameHost] : []),
-    ...(volumes.length === 0 ? [] : [describeSnapshotOnly(volumes), ...listSharedVolumeWarnings(loaded.config, node)]),
+    ...(volumes.length === 0 ? [] : [describeSnapshotOnly(volumes), ...listSharedVolumeWarnings(ctx.config, node)]),
   ];
 }
 

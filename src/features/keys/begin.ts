@@ -1,6 +1,6 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { formatSetId, Instant, type Slot } from '../../core/names.ts';
+import { formatSetId, type Slot, toInstant } from '../../core/names.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { toSlot } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -66,7 +66,7 @@ async function recordRdsKeys(ctx: Context, node: SetNode, slot: Slot, { keys, in
   );
   if (Object.keys(seen).length === 0) return;
   const { network, vault: location } = ctx.config;
-  const at = Instant.parse(ctx.clock.now().toISOString());
+  const at = toInstant(ctx.clock.now());
   try {
     const vault = await openWritableVault(location, ctx.path);
     const record = { format: 'ledgerhold/keys-seen/1', network, node: node.name, slot, at, keys: seen } as const;

@@ -6,9 +6,9 @@ import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { KEY_QUERIES, readNodeKeys } from '../../protocols/canton/keys.ts';
 import { listRdsSources } from '../backup/snapshot-sources.ts';
 import { type ConfiguredPart, listConfiguredParts, withSnapshot } from '../restore/plan/parts.ts';
-import { reachInRds } from '../restore/plan/rds.ts';
 import type { Context } from '../shared/context.ts';
 import { prepareNode } from '../shared/nodes.ts';
+import { findRdsDatabase } from '../shared/rds-database.ts';
 
 /** A component in RDS whose keys cannot be read from here. */
 export interface UnreadableComponent {
@@ -63,9 +63,9 @@ async function readRdsKeys(
       ? `Write \`positions\` for ${component} into the config: the address with which this machine can read its database.`
       : `Correct the name of ${component} in the config, or start its database in RDS.`;
   try {
-    const reached = await reachInRds(ctx, part, undefined);
-    if (typeof reached === 'string') return { component, why: reached, remedy };
-    const keys = await read(reached.source);
+    const database = await findRdsDatabase(ctx, part, undefined);
+    if (typeof database === 'string') return { component, why: database, remedy };
+    const keys = await read(database.source);
     if (keys !== undefined) return keys;
     return {
       component,

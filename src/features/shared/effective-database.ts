@@ -8,7 +8,7 @@ export const DeploymentSilent = defineError('DeploymentSilent', 'external');
 export type DeploymentSilent = InstanceType<typeof DeploymentSilent>;
 
 /** Enough for `kubectl exec` over a slow connection. */
-const ANSWER_WITHIN_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 /** A database name: PostgreSQL allows 63 bytes. */
 const NAME = /^[A-Za-z0-9_.$-]{1,63}$/;
 
@@ -19,13 +19,13 @@ export async function queryDatabaseName(
 ): Promise<string> {
   const [program = '', ...args] = splitShellWords(command);
   const remedy = 'Run the command by hand; it must print the database’s name and nothing else.';
-  const { stdout } = await promisify(execFile)(program, args, { env: { ...env }, timeout: ANSWER_WITHIN_MS }).catch(
+  const { stdout } = await promisify(execFile)(program, args, { env: { ...env }, timeout: TIMEOUT_MS }).catch(
     (cause: Error & { readonly code?: unknown; readonly stderr?: string }) => {
-      const silent = cause.code === 'ENOENT' ? 'there is no such program' : 'it failed without a message';
-      const said = cause.stderr?.trim().split('\n').at(-1) || silent;
-      const stopped = /no such container|is not running|not found/i.test(said);
+      const fallback = cause.code === 'ENOENT' ? 'there is no such program' : 'it failed without a message';
+      const reason = cause.stderr?.trim().split('\n').at(-1) || fallback;
+      const stopped = /no such container|is not running|not found/i.test(reason);
       throw new DeploymentSilent(
-        `the deployment did not say which database it uses: ${command}: ${said}`,
+        `the deployment did not say which database it uses: ${command}: ${reason}`,
         stopped ? 'Start the node, because the command asks its container. Then run this again.' : remedy,
         { cause },
       );

@@ -38,7 +38,7 @@ export type DatabaseNames = ReadonlyMap<string, string>;
  * with `ConfigInvalid`, `SecretMissing` or `DeploymentSilent`.
  */
 export async function prepareNode(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   node: AnyNode,
   names: DatabaseNames = new Map(),
 ): Promise<PreparedNode> {
@@ -47,18 +47,18 @@ export async function prepareNode(
     throw new NotSupportedYet(`node ${node.name} is of protocol ${node.protocol}, which is not captured yet`, remedy);
   }
   const known = getProtocol(node.protocol);
-  const databases = await resolveDatabases(loaded, node, names);
-  const path = ['nodes', loaded.config.nodes.indexOf(node.chain ?? node)];
+  const databases = await resolveDatabases(ctx, node, names);
+  const path = ['nodes', ctx.config.nodes.indexOf(node.chain ?? node)];
   const identities = new Map([...databases].map(([component, source]) => [component, getSourceIdentity(source)]));
   const components = getComponents(node, path, (component) => identities.get(component));
   const protocol = { ...known, laws: scopeInvariantsToComponents(components, known.laws) };
   const refused = findFirstConflict(components, protocol, getQuiesceSupport(node));
   if (refused !== undefined) {
     const message = `${refused.error.message}. ${refused.error.remedy}`;
-    const problem = createProblem(refused.path, message, parseWithSourceMap(loaded.configFile, loaded.configText), {
+    const problem = createProblem(refused.path, message, parseWithSourceMap(ctx.configFile, ctx.configText), {
       atKey: true,
     });
-    throw new ConfigInvalid(loaded.configFile, [problem], { cause: refused.error });
+    throw new ConfigInvalid(ctx.configFile, [problem], { cause: refused.error });
   }
   const plan = sortIntoWaves(components, protocol, getQuiesceSupport(node));
   if (node.chain === undefined) return { node, protocol, components, databases, plan };
@@ -68,7 +68,7 @@ export async function prepareNode(
 }
 
 async function resolveDatabases(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   node: SetNode,
   names: DatabaseNames,
 ): Promise<Map<string, PostgresSource>> {
@@ -76,7 +76,7 @@ async function resolveDatabases(
   for (const [component, { postgres }] of Object.entries(node.components)) {
     // In RDS: uses snapshots.
     if (postgres === undefined) continue;
-    databases.set(component, await resolvePostgresSource(loaded, postgres, names.get(component)));
+    databases.set(component, await resolvePostgresSource(ctx, postgres, names.get(component)));
   }
   return databases;
 }

@@ -26,7 +26,7 @@ export interface RdsDatabase {
  * Resolves to the reason if the database cannot be read yet.
  */
 export async function findRdsDatabase(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   { id, component, config }: RdsComponent,
   plan: RestorePlan | undefined,
 ): Promise<RdsDatabase | string> {
@@ -36,7 +36,7 @@ export async function findRdsDatabase(
   const kind = target?.snapshot.kind ?? (rds === undefined && rdsCluster !== undefined ? 'cluster' : 'instance');
   const name = target?.beside ?? rds ?? rdsCluster ?? '';
   const { openSnapshotCopies } = await import('../../aws/snapshots/open.ts');
-  const region = target?.snapshot.arn.split(':')[3] ?? loaded.config.aws?.region;
+  const region = target?.snapshot.arn.split(':')[3] ?? ctx.config.aws?.region;
   const found = await openSnapshotCopies(region).find({ beside: name, snapshot: { kind } });
   if (target !== undefined && plan !== undefined) {
     const step = getNextCopyStep(target, buildRestoreTags(plan, target), found);
@@ -44,7 +44,7 @@ export async function findRdsDatabase(
       return `${id} is not restored yet: ${name} ${'status' in step ? `is ${step.status}` : 'is missing'}`;
   }
   if (found?.endpoint === undefined) return `${id}: ${name} has no address in RDS`;
-  const source = await resolvePostgresSource(loaded, positions);
+  const source = await resolvePostgresSource(ctx, positions);
   return { source: { ...source, url: withEndpoint(source.url, found.endpoint) }, createdAt: found.createdAt };
 }
 

@@ -11,10 +11,10 @@ import { openVault } from './vaults.ts';
  * The public keys of this config, as PEM or fingerprint: the current one and the earlier ones. If the private key is lost,
  * only the earlier ones.
  */
-export async function readConfigPublicKeys(loaded: LoadedConfig, signer?: Signer): Promise<string[]> {
-  const earlier = await readEarlierKeys(loaded);
+export async function readConfigPublicKeys(ctx: LoadedConfig, signer?: Signer): Promise<string[]> {
+  const earlier = await readEarlierKeys(ctx);
   try {
-    return [await (signer ?? (await openSigner(loaded))).publicKeyPem(), ...earlier];
+    return [await (signer ?? (await openSigner(ctx))).publicKeyPem(), ...earlier];
   } catch (error) {
     if (error instanceof KeyFileUnusable && earlier.length > 0) return earlier;
     throw error;
@@ -40,9 +40,9 @@ export async function readPublicKey(key: string, path: (relative: string) => str
  * Opens the signing key for this vault, and signs the earlier keys that were used here. So its public key is enough to
  * verify everything.
  */
-export async function openVaultSigner(loaded: LoadedConfig, vault: Vault): Promise<Signer> {
-  const signer = await openSigner(loaded);
-  const earlier = await readEarlierKeys(loaded);
+export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
+  const signer = await openSigner(ctx);
+  const earlier = await readEarlierKeys(ctx);
   if (earlier.length === 0) return signer;
   const stored = new Set(await listKeyFingerprints(vault));
   for (const [fingerprint, pem] of await loadTrustedKeys(vault, earlier)) {
@@ -59,12 +59,12 @@ export interface KeyProblem {
 }
 
 /** Compares the config's keys with those in the vault. Undefined: no problem. */
-export async function findKeyProblem(loaded: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
+export async function findKeyProblem(ctx: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
   const stored = await listKeyFingerprints(vault);
   if (stored.length === 0) return undefined;
-  const signer = await openSigner(loaded);
+  const signer = await openSigner(ctx);
   const own = await signer.fingerprint();
-  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(loaded, signer));
+  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const unknown = stored.filter((key) => !trust.has(key));
   const isNew = !stored.includes(own);
   if (unknown.length > 0) {
@@ -91,7 +91,7 @@ const NEW_KEY_REMEDY =
 const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its sets are not proven and never expire. ${NEW_KEY_REMEDY}`;
 
 /** The problem with the signing key as a warning, if there is one. `vault`: default: the config's. */
-export async function listKeyWarnings(loaded: LoadedConfig, vault?: Vault): Promise<string[]> {
-  const problem = await findKeyProblem(loaded, vault ?? (await openVault(loaded.config.vault, loaded.path)));
+export async function listKeyWarnings(ctx: LoadedConfig, vault?: Vault): Promise<string[]> {
+  const problem = await findKeyProblem(ctx, vault ?? (await openVault(ctx.config.vault, ctx.path)));
   return problem === undefined ? [] : [`${problem.text}. ${problem.remedy}`];
 }

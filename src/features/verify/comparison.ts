@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { Instant, type NetworkName } from '../../core/names.ts';
+import { type NetworkName, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import {
   buildSeenRecord,
@@ -26,7 +26,7 @@ import { openVault, parseVaultLocation } from '../shared/vaults.ts';
 export interface ComparisonRequest {
   /** A file with the manifests of the last verification. It shows removed ones, and is updated after a success. */
   readonly remember?: string;
-  /** OtherCopy members' vaults, or their `remember` files. A difference from them is a fork. */
+  /** Other members' vaults, or their `remember` files. A difference from them is a fork. */
   readonly compare?: readonly string[];
 }
 
@@ -109,7 +109,7 @@ async function saveState(
   { status, network, trails }: VerifyReport,
 ): Promise<Finding[]> {
   if (status !== 'proven' || network === undefined) return [];
-  const now = buildSeenRecord(network, trails, Instant.parse(clock.now().toISOString()));
+  const now = buildSeenRecord(network, trails, toInstant(clock.now()));
   let conflicts: Finding[] = [];
   await updateSeen(file, (current) => {
     conflicts = current === undefined ? [] : verifyNoFork(current, network, trails);

@@ -1,5 +1,6 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
@@ -95,12 +96,4 @@ export async function withSealCheck(
   if (consensus === undefined) return source;
   const { createSealCheckFactory } = await import('../../protocols/ethereum/seals/seal-check.ts');
   return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

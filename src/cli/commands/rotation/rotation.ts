@@ -10,9 +10,8 @@ import {
 import { type RotationStatusRequest, readRotationStatus } from '../../../features/keys/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { pickWorstExitCode } from '../../exit-codes.ts';
+import { KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
 import { formatNoRotation, formatRotationCheck } from '../../render/rotation.ts';
-import { KIND_EXIT_CODES } from '../../status-codes.ts';
 import { backup } from '../sets/backup.ts';
 
 type BeginFlags = Pick<BeginRotationRequest, 'key' | 'node'>;

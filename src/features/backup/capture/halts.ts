@@ -1,9 +1,10 @@
-import { link, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { link, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { Instant, NodeName } from '../../../core/names.ts';
+import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
+import { syncFolder } from '../../../io/system/replace-file.ts';
 import { translateDiskErrors } from '../../../local/disk-errors.ts';
 import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
@@ -157,7 +158,7 @@ async function restartService(
   try {
     await service.start(ports);
   } catch (error) {
-    await writeDurably(`${file}.${process.pid}`, serializeNote({ ...note, holder: null }));
+    await writeFile(`${file}.${process.pid}`, serializeNote({ ...note, holder: null }), { mode: 0o600, flush: true });
     await rename(`${file}.${process.pid}`, file);
     throw createNotUndoneError(
       note,
@@ -184,7 +185,7 @@ const serializeNote = (note: HaltNote): string => `${JSON.stringify(note)}\n`;
  */
 async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Promise<HaltNote> {
   const file = getNotePath(folder, target);
-  const at = Instant.parse(clock.now().toISOString());
+  const at = toInstant(clock.now());
   const note: HaltNote = {
     format: 'ledgerhold/halt/1',
     node: target.node,
@@ -195,7 +196,7 @@ async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Prom
   const unfinished = `${file}.${process.pid}`;
   await translateDiskErrors(folder, mkdir(folder, { recursive: true }));
   try {
-    await translateDiskErrors(folder, writeDurably(unfinished, serializeNote(note)));
+    await translateDiskErrors(folder, writeFile(unfinished, serializeNote(note), { mode: 0o600, flush: true }));
     // Unlike a rename, a link never replaces another run's note.
     await link(unfinished, file).catch(async (error: unknown) => {
       if (getErrorCode(error) !== 'EEXIST') throw error;
@@ -209,23 +210,4 @@ async function writeNote(target: HaltTarget, { folder, clock }: HaltPorts): Prom
     await rm(unfinished, { force: true });
   }
   return note;
-}
-
-async function writeDurably(path: string, text: string): Promise<void> {
-  const file = await open(path, 'w', 0o600);
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path);
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Instant } from '../../../core/names.ts';
+import { type Instant, toInstant } from '../../../core/names.ts';
 import type { Clock, ReadPositions } from '../../../core/ports.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import { assertNoWrites, type WriteActivity } from '../../../core/sets/quiesce.ts';
@@ -85,7 +85,7 @@ export async function captureQuiesced<Captured>(
       await sleep(STATISTICS_DELAY_MS, undefined, { signal });
       for (const each of databases) {
         const seen = await readWriteActivity(each, options);
-        const at = Instant.parse(clock.now().toISOString());
+        const at = toInstant(clock.now());
         const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
         const { serverVersion } = snapshot;

@@ -1,4 +1,4 @@
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
@@ -68,7 +68,7 @@ export async function storeVolume(
     startedAt: at,
     artifacts: [await storeCapture(ports, order, toByteStream(file.bytes), form)],
     reading,
-    endedAt: Instant.parse(ports.clock.now().toISOString()),
+    endedAt: toInstant(ports.clock.now()),
     versions: { server: extractVersion(serverVersion) },
     notes: { ...file.notes, ...notes, ...buildEncryptionNote(ports.encryption) },
   };

@@ -1,9 +1,9 @@
 import type { EthereumNode } from '../../../config/nodes.ts';
 import type { BlockRange, ChainRecord } from '../../../core/chain/chain.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
 import type { Context } from '../../shared/context.ts';
-import { formatBytes } from '../../shared/format.ts';
 import { listKeyWarnings } from '../../shared/signing-keys.ts';
 import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
 import type { BackupRequest } from '../run-backup.ts';

@@ -5,7 +5,7 @@ import { getChainMachineName } from '../../../core/deployed-names.ts';
 import type { Deployment } from '../../../core/executions.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
-import { type BackupRequest } from '../run-backup.ts';
+import type { BackupRequest } from '../run-backup.ts';
 import { runExecution } from '../run-execution.ts';
 import { type ChainResult, ChainWorkflowOutput, readChainResult } from './run.ts';
 

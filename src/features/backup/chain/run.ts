@@ -39,16 +39,16 @@ export interface ChainResult {
  * Runs the chain workflow once in this process. Rejects with the error that ended it; the history is then unchanged.
  */
 export async function runChain(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   node: EthereumNode,
   { slot, reason }: BackupRequest,
   { clock, signal, warn, onStep, onBlocks }: ChainDeps,
 ): Promise<ChainResult> {
-  const { network } = loaded.config;
+  const { network } = ctx.config;
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
-  const vault = await openWritableVault(loaded.config.vault, loaded.path);
+  const vault = await openWritableVault(ctx.config.vault, ctx.path);
   await assertNoSlotCaseConflict(vault, node.name, slot);
-  const source = await withSealCheck(await openConfiguredChain(loaded, node, { clock, warn }), loaded, node, {
+  const source = await withSealCheck(await openConfiguredChain(ctx, node, { clock, warn }), ctx, node, {
     signal,
     report: ({ message }) => warn(message),
   });
@@ -56,7 +56,7 @@ export async function runChain(
     vault,
     clock,
     holderGone: isHolderDead,
-    signer: await openVaultSigner(loaded, vault),
+    signer: await openVaultSigner(ctx, vault),
     onBlocks,
     openChain: async () => source,
     blocksPerFile: () => node.blocksPerFile,

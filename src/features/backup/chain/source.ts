@@ -13,23 +13,20 @@ import type { LoadedConfig } from '../../shared/config.ts';
 
 /** Opens a chain of the config as a source of blocks, without calling its nodes. Rejects with `SecretMissing`. */
 export async function openConfiguredChain(
-  loaded: LoadedConfig,
+  ctx: LoadedConfig,
   node: EthereumNode,
   { clock, warn }: { readonly clock: Clock; readonly warn: (line: string) => void },
 ): Promise<ChainSource> {
-  return openChainSource(await readChainAddresses(loaded, node), clock, warn);
+  return openChainSource(await readChainAddresses(ctx, node), clock, warn);
 }
 
 /** Opens a separate client for the chain's monitor and for each validator. */
-export const openConfiguredChainNodes = async (
-  loaded: LoadedConfig,
-  node: EthereumNode,
-  warn: (line: string) => void,
-) => openChainNodes(await readChainAddresses(loaded, node), warn);
+export const openConfiguredChainNodes = async (ctx: LoadedConfig, node: EthereumNode, warn: (line: string) => void) =>
+  openChainNodes(await readChainAddresses(ctx, node), warn);
 
-async function readChainAddresses(loaded: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
-  const monitor = await readRpcAddress(loaded, 'the monitor', node.monitor);
-  const validators = await Promise.all(node.validators.map((each) => readRpcAddress(loaded, each.name, each)));
+async function readChainAddresses(ctx: LoadedConfig, node: EthereumNode): Promise<ChainAddresses> {
+  const monitor = await readRpcAddress(ctx, 'the monitor', node.monitor);
+  const validators = await Promise.all(node.validators.map((each) => readRpcAddress(ctx, each.name, each)));
   return { ...node, monitor, validators };
 }
 

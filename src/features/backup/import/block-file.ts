@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { ChainRecord, type ChainRun, type Evidence } from '../../../core/chain/chain.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { Instant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { openDecompressed } from '../../../io/decompressed-file.ts';
 import { noEncryption } from '../../../io/no-encryption.ts';
@@ -66,7 +66,7 @@ export async function importBlockFile(
     end: found.range.end,
     transactions: found.range.transactions,
     rules: found.range.rules,
-    exportedAt: Instant.parse(ctx.clock.now().toISOString()),
+    exportedAt: toInstant(ctx.clock.now()),
   });
   await putDocument(vault, key, record);
   const written = await readDocument(vault, key, ChainRecord);

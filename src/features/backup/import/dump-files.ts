@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { SetNode } from '../../../config/nodes.ts';
-import { Instant } from '../../../core/names.ts';
+import { type Instant, toInstant } from '../../../core/names.ts';
 import { parseUserTime } from '../../../core/parse-time.ts';
 import { evaluateInvariants, OrderViolated, type Reading } from '../../../core/sets/positions.ts';
 import { detectDumpFormat } from '../../../io/postgres/dumps/dump-file.ts';
@@ -124,10 +124,10 @@ async function findDumpTime(
   const written = createdAt ?? fallbackTime?.toISOString() ?? TIME_IN_NAME.exec(basename(file))?.[0];
   if (written === undefined) {
     const seconds = Math.floor((await stat(file)).mtimeMs / 1000);
-    return { at: Instant.parse(new Date(seconds * 1000).toISOString()), isFileTime: true };
+    return { at: toInstant(new Date(seconds * 1000)), isFileTime: true };
   }
   const time = parseUserTime(written, timeZone);
-  if ('instant' in time) return { at: Instant.parse(time.instant.toISOString()), isFileTime: false };
+  if ('instant' in time) return { at: toInstant(time.instant), isFileTime: false };
   throw new UsageError(`${file} does not say when it was made: ${time.wrong}`, 'Dump the database again.');
 }
 

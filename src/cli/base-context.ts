@@ -1,0 +1,34 @@
+import { quoteShellArg, quoteShellPath } from '../core/shell-quote.ts';
+import type { BaseContext, CommandOptions } from '../features/shared/context.ts';
+import { resolveUserPath } from '../features/shared/paths.ts';
+import { readUserName } from '../io/system/user.ts';
+import { type CliContext, DEFAULT_CONFIG } from './command.ts';
+
+/**
+ * The context of a command that needs neither a config nor a vault. Separate from `context.ts`, so that such a command
+ * does not load the config parser and the vaults.
+ */
+export const createBaseContext = (cli: CliContext): BaseContext => ({
+  actor: readUserName(),
+  clock: cli.clock,
+  signal: cli.signal,
+  childEnv: cli.env,
+  report: ({ type, message }) => (type === 'warning' ? cli.warn(message) : cli.note(message)),
+  resolvePath: (path) => resolveUserPath(cli.cwd, path),
+  formatCommand: (argv, options) => formatCommand(cli.flags.config, argv, options),
+});
+
+function formatCommand(
+  configFile: string,
+  argv: readonly string[],
+  { vault, publicKey = [], identity }: CommandOptions = {},
+): string {
+  return [
+    'ledgerhold',
+    ...argv,
+    ...(configFile === DEFAULT_CONFIG ? [] : ['--config', quoteShellPath(configFile)]),
+    ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
+    ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),
+    ...(identity === undefined ? [] : ['--identity', quoteShellPath(identity)]),
+  ].join(' ');
+}

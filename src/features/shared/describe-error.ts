@@ -1,0 +1,39 @@
+import type { ConfigInvalid } from '../../config/parse.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { Interrupted } from './interrupted.ts';
+
+interface ErrorDescription {
+  readonly name: string;
+  readonly message: string;
+  readonly remedy: string;
+  /** The messages of the error's causes, the nearest first. */
+  readonly because?: readonly string[];
+  readonly problems?: ConfigInvalid['problems'];
+}
+
+const BUG_REMEDY =
+  'This is a bug of ledgerhold. Please report it with these lines, the command and `ledgerhold --version`.';
+
+/** Describes anything that was thrown. Every command loads this file, so it must not load zod or the config parser. */
+export function describeError(error: unknown): ErrorDescription {
+  if (!(error instanceof Error)) return { name: 'Unexpected', message: String(error), remedy: BUG_REMEDY };
+  const because = listCauses(error);
+  return {
+    name: error.name,
+    message: error.message,
+    remedy: error instanceof LedgerholdError || error instanceof Interrupted ? error.remedy : BUG_REMEDY,
+    ...(because.length > 0 && { because }),
+    ...('problems' in error && { problems: error.problems as ConfigInvalid['problems'] }),
+  };
+}
+
+/** The messages of at most five causes. */
+function listCauses(error: Error): string[] {
+  const messages: string[] = [];
+  let cause = error.cause;
+  while (cause instanceof Error && messages.length < 5) {
+    messages.push(cause.message === '' ? cause.name : cause.message);
+    cause = cause.cause;
+  }
+  return messages;
+}
