@@ -16,7 +16,7 @@ import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { hasMembers } from './members/delivery-stack.ts';
-import { getMemberAccounts, listDisabledMembers, buildMemberApiProps as memberApiIn } from './members/list.ts';
+import { buildMemberApiProps, getMemberAccounts, listDisabledMembers } from './members/list.ts';
 import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
@@ -77,4 +77,4 @@ export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off'
  * `backupsOf`.
  */
 export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined =>
-  withConfigFile(file, memberApiIn);
+  withConfigFile(file, buildMemberApiProps);

@@ -24,11 +24,11 @@ export class GroupBackup extends LedgerBackup {
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
     if (props.vpc !== undefined)
       addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));
-    if (props.storage === undefined) this.#tellConfig();
+    if (props.storage === undefined) this.#addConfigOutputs();
   }
 
   /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */
-  #tellConfig(): void {
+  #addConfigOutputs(): void {
     const { bucket, network, signingKey, envelopeKey } = this.storage;
     const { region } = Stack.of(this);
     const values = {

@@ -15,7 +15,7 @@ export type Refs<T> = Ref<T> &
     ? unknown
     : { readonly [Field in keyof T]-?: Refs<T[Field]> });
 
-/** References into a state: `state<BackupState>().run.node` is `$.run.node`. A misspelt field does not compile. */
+/** Creates typed JSONPath references: `createStateRefs<RunState>().run.node` is `$.run.node`. */
 export const createStateRefs = <State>(): Refs<State> => createRef('$');
 
 /** The execution's id, which is the same in every retry. */

@@ -121,7 +121,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       logGroup,
       runtime: Runtime.NODEJS_24_X,
       architecture: Architecture.ARM_64,
-      code: this.#code(props.list),
+      code: this.#buildCode(props.list),
       handler: 'index.handler',
       environment: { ...props.environment },
       timeout: props.timeout,
@@ -133,7 +133,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     props.grant?.(role);
   }
 
-  #code(list: object | undefined): Code {
+  #buildCode(list: object | undefined): Code {
     if (this.node.tryGetContext(UNBUNDLED) === true) return NO_CODE;
     if (list === undefined) return Code.fromAsset(bundleStep(this.step.name));
     const folder = join(Stage.of(this)?.outdir ?? 'cdk.out', 'listed', this.node.addr);

@@ -106,50 +106,50 @@ export class Storage extends Construct {
 
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
   grant(role: Role, { read = [], writeOnce = [] }: VaultPermissions): void {
-    this.#grantObjects(role, read);
+    this.#grantListAndGet(role, read);
     allow(role, {
       because: `It adds ${writeOnce.join(', ')} to the vault. The bucket refuses to overwrite.`,
       actions: ['s3:PutObject', 's3:AbortMultipartUpload'],
-      resources: this.#objects(writeOnce),
-      conditions: this.#inOurAccount,
+      resources: this.#buildObjectArns(writeOnce),
+      conditions: this.#ownAccountCondition,
     });
     allow(role, {
       because: 'It locks new objects against deletion. It cannot remove or shorten a lock.',
       actions: ['s3:PutObjectRetention'],
-      resources: this.#objects(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
-      conditions: this.#inOurAccount,
+      resources: this.#buildObjectArns(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
+      conditions: this.#ownAccountCondition,
     });
     allow(role, {
       because: 'S3 encrypts and decrypts objects with the bucket’s key, with the rights of the caller.',
       actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
       resources: [this.bucketKey.keyArn],
-      conditions: this.#throughS3,
+      conditions: this.#viaS3Condition,
     });
   }
 
   /** Grants a step read-only access. */
   grantRead(role: Role, read: readonly string[]): void {
-    this.#grantObjects(role, read);
+    this.#grantListAndGet(role, read);
     allow(role, {
       because: 'S3 decrypts objects with the bucket’s key, with the rights of the caller.',
       actions: ['kms:Decrypt'],
       resources: [this.bucketKey.keyArn],
-      conditions: this.#throughS3,
+      conditions: this.#viaS3Condition,
     });
   }
 
-  #grantObjects(role: Role, read: readonly string[]): void {
+  #grantListAndGet(role: Role, read: readonly string[]): void {
     allow(role, {
       because: 'Without the right to list, S3 answers 403 for a missing object.',
       actions: ['s3:ListBucket'],
       resources: [this.bucket.bucketArn],
-      conditions: this.#inOurAccount,
+      conditions: this.#ownAccountCondition,
     });
     allow(role, {
       because: `It reads ${read.join(', ')} in the vault. Nodes, slots and numbers are known only at run time.`,
       actions: ['s3:GetObject'],
-      resources: this.#objects(read),
-      conditions: this.#inOurAccount,
+      resources: this.#buildObjectArns(read),
+      conditions: this.#ownAccountCondition,
     });
   }
 
@@ -165,33 +165,33 @@ export class Storage extends Construct {
     allow(role, {
       because: 'It removes artifacts of expired sets and interrupted runs. The bucket refuses to delete receipts.',
       actions: ['s3:DeleteObject'],
-      resources: this.#objects(['sets/*/runs/*']),
-      conditions: this.#inOurAccount,
+      resources: this.#buildObjectArns(['sets/*/runs/*']),
+      conditions: this.#ownAccountCondition,
     });
     allow(role, {
       because: 'It finds the uploads that interrupted writers left behind.',
       actions: ['s3:ListBucketMultipartUploads'],
       resources: [this.bucket.bucketArn],
-      conditions: this.#inOurAccount,
+      conditions: this.#ownAccountCondition,
     });
     allow(role, {
       because: 'It ends these uploads. Writers of all kinds leave them, also those of chains. None is an object yet.',
       actions: ['s3:AbortMultipartUpload'],
-      resources: this.#objects(['*']),
-      conditions: this.#inOurAccount,
+      resources: this.#buildObjectArns(['*']),
+      conditions: this.#ownAccountCondition,
     });
   }
 
   /** Pins the owner account: if our bucket is deleted, someone else could create one with the same name. */
-  get #inOurAccount() {
+  get #ownAccountCondition() {
     return { StringEquals: { 's3:ResourceAccount': Stack.of(this).account } };
   }
 
-  get #throughS3() {
+  get #viaS3Condition() {
     return { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(this).region) } };
   }
 
-  #objects(patterns: readonly string[]): string[] {
+  #buildObjectArns(patterns: readonly string[]): string[] {
     return patterns.map((pattern) => this.bucket.arnForObjects(`${this.network}/${pattern}`));
   }
 }

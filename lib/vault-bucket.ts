@@ -37,7 +37,7 @@ export function createVaultBucket(scope: Construct, { key, prefix, name }: Vault
     encryptionKey: key,
     bucketKeyEnabled: true,
     lifecycleRules: [{ ...DELETED_VERSION_RULE, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
-    serverAccessLogsBucket: accessLogs(scope) as IBucket,
+    serverAccessLogsBucket: createAccessLogBucket(scope) as IBucket,
   });
   for (const statement of buildProtectionStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
   return bucket;
@@ -87,7 +87,7 @@ function attachBucketPolicy(bucket: IBucket, statements: readonly PolicyStatemen
   );
 }
 
-function accessLogs(scope: Construct): Bucket {
+function createAccessLogBucket(scope: Construct): Bucket {
   const logs = new Bucket(scope, 'AccessLogs', {
     ...privateBucketProps,
     // S3 cannot write its logs to a bucket with a key of ours.

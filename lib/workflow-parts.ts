@@ -95,7 +95,7 @@ export interface ForEachProps<Item, Name extends string> {
   /** Further values to pass from the outer state into the state that `body` gets. */
   readonly and?: Readonly<Record<string, Ref<unknown>>>;
   /** The maximum number of items processed at once. With 1, each finishes before the next begins. */
-  readonly atOnce: number;
+  readonly maxConcurrency: number;
   readonly body: IChainable;
   /** Where to store the final state of each item. These states must be small. Default: they are discarded. */
   readonly results?: Ref<readonly unknown[]>;
@@ -108,12 +108,12 @@ export interface ForEachProps<Item, Name extends string> {
 export function createMapState<Item, const Name extends string>(
   scope: Construct,
   id: string,
-  { items, as, and, atOnce, body, results }: ForEachProps<Item, Name>,
+  { items, as, and, maxConcurrency, body, results }: ForEachProps<Item, Name>,
 ): MapState {
   return new MapState(scope, id, {
     itemsPath: getJsonPath(items),
     itemSelector: buildPayload({ ...and, [as]: getCurrentItemRef<Item>() }),
-    maxConcurrency: atOnce,
+    maxConcurrency,
     resultPath: results === undefined ? JsonPath.DISCARD : getJsonPath(results),
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }

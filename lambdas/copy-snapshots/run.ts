@@ -1,6 +1,9 @@
 import { SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { copySnapshots as bringFurther, type CopySnapshotsPorts } from '../../src/vault/copies/copy-snapshots.ts';
+import {
+  copySnapshots as advanceSnapshotCopies,
+  type CopySnapshotsPorts,
+} from '../../src/vault/copies/copy-snapshots.ts';
 import type { copySnapshots } from './contract.ts';
 
 /**
@@ -11,7 +14,7 @@ export async function run(
   { snapshots, lookUntil }: InputOf<typeof copySnapshots>,
   ports: CopySnapshotsPorts,
 ): Promise<OutputOf<typeof copySnapshots>> {
-  const { faults, lookAgainSeconds, ...counts } = await bringFurther(snapshots, ports);
+  const { faults, lookAgainSeconds, ...counts } = await advanceSnapshotCopies(snapshots, ports);
   const secondsLeft = (Date.parse(lookUntil) - ports.clock.now().getTime()) / 1000;
   const done = counts.going + counts.waiting === 0 || secondsLeft < lookAgainSeconds;
   ports.journal.note('brought further', { done, ...counts });

@@ -33,11 +33,11 @@ const addMinutes = (now: Date, minutes: number): Instant => toInstant(new Date(n
  */
 export async function run(
   _: InputOf<typeof copyVault>,
-  { vault, second, large, clock, journal, timeBudgetMs: turn }: CopyVaultPorts,
+  { vault, second, large, clock, journal, timeBudgetMs }: CopyVaultPorts,
 ): Promise<OutputOf<typeof copyVault>> {
   const copied = { objects: 0, bytes: 0 };
   const controller = new AbortController();
-  const end = clock.now().getTime() + turn;
+  const end = clock.now().getTime() + timeBudgetMs;
   const onObject = (_key: string, size: number): void => {
     copied.objects += 1;
     copied.bytes += size;

@@ -105,7 +105,7 @@ async function checkFile(
   return { outcome: 'passed', text: `${formatBytes(part.artifact.plain.size)}, as captured` };
 }
 
-/** Returns undefined if the drill can decrypt these files. */
+/** Explains why the drill cannot decrypt these files. Undefined if it can. */
 function explainWhyUndecryptable(files: readonly Part[], decrypt: ByteFilter | undefined): string | undefined {
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
   if (encodings.includes('age')) return 'it is encrypted with age, whose identity is not on AWS';

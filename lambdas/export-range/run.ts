@@ -50,7 +50,7 @@ export async function run(
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const found = await findOrStoreFile(expected, agreement, source, ports);
   await assertHeld(ports, attempt);
-  await record(found, agreement, source, ports);
+  await writeChainRecord(found, agreement, source, ports);
   const { file, adopted } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
 }
@@ -124,12 +124,7 @@ async function storeChainFile(
   const blocks = countBlocks(monitor.streamBlocks(expected.start, expected.end, signal), (count) =>
     onBlocks?.(expected, count),
   );
-  const { bytes, getVerifiedRange: proven } = verifyBlockStream(
-    blocks,
-    expected,
-    await createKeccak256(),
-    sealCheck?.(),
-  );
+  const { bytes, getVerifiedRange } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
     const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, name), bytes, {
@@ -137,7 +132,7 @@ async function storeChainFile(
       ...(signal && { signal }),
     });
     const file = { name, size, sha256, compression, blockBytes: plain.size };
-    return { file, proven: proven(), adopted: false };
+    return { file, proven: getVerifiedRange(), adopted: false };
   } catch (error) {
     if (error instanceof KeyTaken) return undefined;
     throw error;
@@ -151,10 +146,10 @@ async function adoptStoredFile(
   { node }: ChainAgreement,
   vault: Vault,
 ): Promise<RangeFile | undefined> {
-  const { blocks, getStoredDigest: lying } = openChainFile(vault, node, file);
+  const { blocks, getStoredDigest } = openChainFile(vault, node, file);
   try {
     const proven = await verifyRangeFile(blocks, expected, await createKeccak256());
-    return { file: { ...file, ...lying(), blockBytes: proven.blockBytes }, proven, adopted: true };
+    return { file: { ...file, ...getStoredDigest(), blockBytes: proven.blockBytes }, proven, adopted: true };
   } catch (error) {
     // A violation means that the file contains different blocks. Other errors are inconclusive.
     if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
@@ -162,7 +157,7 @@ async function adoptStoredFile(
   }
 }
 
-async function record(
+async function writeChainRecord(
   { file, proven }: RangeFile,
   { network, node, slot, evidence }: ChainAgreement,
   { client }: ChainSource,

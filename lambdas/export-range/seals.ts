@@ -11,7 +11,7 @@ import { GenesisList } from './contract.ts';
 
 type ChainOpener = (node: string) => Promise<ChainSource>;
 
-/** Returns undefined if the config names no genesis file. */
+/** Reads the genesis file bundled with the Lambda's code. Undefined if the config names none. */
 export function readBundledGenesis(folder: string): object | undefined {
   const file = join(folder, LIST_FILE);
   if (!existsSync(file)) return undefined;

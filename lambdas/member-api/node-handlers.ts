@@ -12,8 +12,8 @@ type NodeRoute = Extract<RouteId, 'getBackup' | 'putBackup' | 'patchBackup' | 'g
 /** The routes for a chain's backup settings and its history. */
 export const nodeHandlers: { readonly [Id in NodeRoute]: Handler<Id> } = {
   getBackup: ({ id }, ports) => readBackupView(id, ports),
-  putBackup: (call, ports) => set(call, call.body, ports),
-  patchBackup: (call, ports) => set(call, call.body, ports),
+  putBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
+  patchBackup: (call, ports) => updateBackupSettings(call, call.body, ports),
   getNodeHistory: async ({ id, query: { after } }, ports) =>
     readHistoryPage(ports.vault, await requireKnownChain(id, ports), after),
   getDownload: async ({ id, query: { seq, key } }, ports) => {
@@ -33,7 +33,11 @@ async function requireKnownChain(node: string, { vault, chains }: ApiPorts): Pro
   throw new ApiRefused('NoSuchNode', 'there is no chain with this name', 'Name a chain of the network.');
 }
 
-async function set({ id, by }: Call, change: Parameters<typeof updateChainSettings>[3], ports: ApiPorts) {
+async function updateBackupSettings(
+  { id, by }: Call,
+  change: Parameters<typeof updateChainSettings>[3],
+  ports: ApiPorts,
+) {
   await updateChainSettings({ ...ports, by }, id, getConfiguredSettings(id, ports), change);
   return readBackupView(id, ports);
 }
@@ -43,8 +47,14 @@ async function readBackupView(node: string, ports: ApiPorts) {
   const initial = getConfiguredSettings(node, ports);
   const stored = (await readSettings(vault, node))?.value;
   const { enabled, timesADay } = stored ?? initial;
-  const set = { version: stored?.n ?? 0, at: stored?.at ?? null, by: stored?.by ?? null };
-  return { node, enabled, timesADay, ...set, inProgress: (await readChainProgress(vault, node, clock.now())) ?? null };
+  const lastChange = { version: stored?.n ?? 0, at: stored?.at ?? null, by: stored?.by ?? null };
+  return {
+    node,
+    enabled,
+    timesADay,
+    ...lastChange,
+    inProgress: (await readChainProgress(vault, node, clock.now())) ?? null,
+  };
 }
 
 /** Throws `ApiRefused` if the chain is not in the config. */

@@ -80,7 +80,7 @@ const readMemberVersion = async (id: string, { vault }: ApiPorts): Promise<numbe
 
 const EMPTY_OBJECT = z.strictObject({});
 
-/** The cast is safe: the type of `ACTS` matches each route's schemas with its handler. */
+/** The cast is safe: the type of `HANDLERS` matches each route's schemas with its handler. */
 const getHandler = (name: RouteId) => HANDLERS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
 
 /** Truncates the list of invalid fields, which may have hundreds of entries. */

@@ -33,18 +33,18 @@ export async function run(
   const trust = memoizeAsync(async () => loadTrustedKeys(vault, [await publicKeyPem()]));
   const limit = pLimit(NODE_CONCURRENCY);
   const watch = async (watched: WatchedNode) => {
-    const snapshotThere = async (id: string) => (await getInventory()).available.has(id);
-    const turn = async (): Promise<WatchContext> => ({
+    const isSnapshotAvailable = async (id: string) => (await getInventory()).available.has(id);
+    const createWatchContext = async (): Promise<WatchContext> => ({
       network,
       now: clock.now(),
       trust: await trust(),
-      snapshotThere,
+      isSnapshotAvailable,
     });
     // Query RDS even if the vault is unreadable.
     await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () =>
       measureReplication(network, watched, ports),
     );
-    return watchNode(watched, turn, ports, measurer);
+    return watchNode(watched, createWatchContext, ports, measurer);
   };
   const [seen] = await Promise.all([
     Promise.all(nodes.map((node) => limit(() => watch(node)))),
@@ -76,45 +76,47 @@ async function watchNode(
   watched: WatchedNode,
   createRunContext: () => Promise<WatchContext>,
   ports: WatchdogPorts,
-  { tryMeasure: take }: Measurer,
+  { tryMeasure }: Measurer,
 ): Promise<boolean> {
   const { node } = watched;
-  const turn = await take('Trust', { node }, createRunContext);
-  if (turn === undefined) return false;
-  const { network } = turn;
-  if (watched.chain !== undefined) return watchChain(watched, watched.chain, turn, ports, take);
-  const sets = await take('RpoAge', { node }, () => measureSets(watched, turn, ports));
-  const attempt = await take('ScheduleSilence', { node }, () => measureSchedule(watched, turn, ports));
+  const context = await tryMeasure('Trust', { node }, createRunContext);
+  if (context === undefined) return false;
+  const { network } = context;
+  if (watched.chain !== undefined) return watchChain(watched, watched.chain, context, ports, tryMeasure);
+  const sets = await tryMeasure('RpoAge', { node }, () => measureSets(watched, context, ports));
+  const attempt = await tryMeasure('ScheduleSilence', { node }, () => measureSchedule(watched, context, ports));
   if (sets !== undefined && attempt !== undefined) {
     ports.gauges.set('OrderViolations', sets.violations + countOrderRejections(attempt), { network, node });
   }
   if (watched.credentials.length > 0 || watched.identities !== undefined) {
-    await take('IdentityFaults', { node }, () => measureIdentities(watched, sets?.newest, turn, ports));
+    await tryMeasure('IdentityFaults', { node }, () => measureIdentities(watched, sets?.newest, context, ports));
   }
-  await take('DrillAge', { node }, () => measureDrill(watched, turn, ports));
+  await tryMeasure('DrillAge', { node }, () => measureDrill(watched, context, ports));
   return sets !== undefined && attempt !== undefined;
 }
 
 async function watchChain(
   watched: WatchedNode,
   initial: ChainSettings,
-  turn: WatchContext,
+  context: WatchContext,
   ports: WatchdogPorts,
-  take: Measurer['tryMeasure'],
+  tryMeasure: Measurer['tryMeasure'],
 ): Promise<boolean> {
   const { node } = watched;
-  const { network } = turn;
-  const settings = await take('Settings', { node }, () => readCurrentSettings(ports.vault, node, initial));
+  const { network } = context;
+  const settings = await tryMeasure('Settings', { node }, () => readCurrentSettings(ports.vault, node, initial));
   if (settings === undefined) return false;
-  const seen = await take('RpoAge', { node }, async () => {
-    await measureHistory(watched, settings, turn, ports);
+  const seen = await tryMeasure('RpoAge', { node }, async () => {
+    await measureHistory(watched, settings, context, ports);
     return true;
   });
-  const due = findDueSlot(settings, watched.timeZone, turn.now);
-  const attempt = await take('ScheduleSilence', { node }, () => measureSchedule(watched, turn, ports, due ?? null));
+  const due = findDueSlot(settings, watched.timeZone, context.now);
+  const attempt = await tryMeasure('ScheduleSilence', { node }, () =>
+    measureSchedule(watched, context, ports, due ?? null),
+  );
   if (attempt === undefined) return false;
   ports.gauges.set('ConsensusStalls', countConsensusStalls(attempt), { network, node });
-  await take('DrillAge', { node }, () => measureDrill(watched, turn, ports));
+  await tryMeasure('DrillAge', { node }, () => measureDrill(watched, context, ports));
   return seen === true;
 }
 
@@ -128,11 +130,11 @@ interface Measurer {
 function createMeasurer({ journal }: WatchdogPorts): Measurer {
   const bugs: unknown[] = [];
   return {
-    tryMeasure: async (measure, about, act) => {
+    tryMeasure: async (name, about, measure) => {
       try {
-        return await act();
+        return await measure();
       } catch (error) {
-        journal.failure('not measured', { measure, ...about }, error);
+        journal.failure('not measured', { measure: name, ...about }, error);
         if (!(error instanceof LedgerholdError)) bugs.push(error);
         return undefined;
       }

@@ -15,7 +15,7 @@ export interface WatchContext {
   readonly network: string;
   readonly now: Date;
   readonly trust: Trust;
-  readonly snapshotThere: (id: string) => Promise<boolean>;
+  readonly isSnapshotAvailable: (id: string) => Promise<boolean>;
 }
 
 /** Finding codes that count as capture order violations. Any other violation counts as damage. */
@@ -29,19 +29,19 @@ const getElapsedSeconds = (then: Date, now: Date): number => Math.max(0, (now.ge
 /** Emits the age of the newest verified set and the findings for the newest set. Returns the newest set. */
 export async function measureSets(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
   const { node, components, identities } = watched;
-  const { network, now, trust, snapshotThere } = context;
+  const { network, now, trust, isSnapshotAvailable } = context;
   const { vault, gauges, protocolNamed, heads } = ports;
   const near = heads.get(node) ?? 0;
   const { newest, proven } = await readNewestSetStatuses(vault, node, {
     network,
     trust,
     protocolNamed,
-    isSnapshotAvailable: snapshotThere,
+    isSnapshotAvailable,
     near,
   });
   heads.set(node, newest?.seq ?? 0);
   for (const component of components) {
-    // The data of a set is at least as new as the start of its capture. Without a start there is no age.
+    // A set's data is at least as new as the start of its capture. Without a start time, no age is emitted.
     const began = proven?.receipts.get(component)?.startedAt;
     if (began === undefined) continue;
     gauges.set('RpoAge', getElapsedSeconds(new Date(began), now), { network, node, component });

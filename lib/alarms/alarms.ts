@@ -77,24 +77,24 @@ export class Alarms extends Construct {
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
     const created = awsAlarms.flatMap((name) =>
-      listAlarmSubjects(name, props).flatMap((each) => this.#raise(name, each, props)),
+      listAlarmSubjects(name, props).flatMap((each) => this.#createAlarms(name, each, props)),
     );
     for (const { alarm } of created) alarm.addAlarmAction(props.topics.tell);
     for (const { alarm } of created) alarm.addOkAction(props.topics.tell);
     this.all = created.map(({ alarm }) => alarm);
-    this.#page(
+    this.#createPagingAlarms(
       created.filter(({ pages }) => pages).map(({ alarm }) => alarm),
       props,
     );
   }
 
-  #raise(name: AwsAlarm, subject: Subject, { network }: AlarmsProps) {
+  #createAlarms(name: AwsAlarm, subject: Subject, { network }: AlarmsProps) {
     const rule = getAwsRule(name);
     return buildMetrics(rule, subject).map(({ metric, suffix }) => {
       const title = getAlarmName(network, ...subject.about, name, ...suffix);
       const alarm = new Alarm(this, [name, ...subject.about, ...suffix].join('_'), {
         alarmName: title,
-        alarmDescription: this.#description(name, title),
+        alarmDescription: this.#buildDescription(name, title),
         metric,
         threshold: getThreshold(rule, subject),
         comparisonOperator:
@@ -109,14 +109,14 @@ export class Alarms extends Construct {
   }
 
   /** CloudWatch limits an alarm's description to 1,024 characters. */
-  #description(name: AwsAlarm, title: string): string {
+  #buildDescription(name: AwsAlarm, title: string): string {
     const { region } = Stack.of(this);
     const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${title}`;
     return `${ALARMS[name].means}. Runbook: ${getRunbookPath(name)}. Console: ${console}`;
   }
 
   /** Combines all paging alarms into one composite alarm, so that several simultaneous alarms page only once. */
-  #page(paging: readonly IAlarm[], { topics, network, part = [] }: AlarmsProps): void {
+  #createPagingAlarms(paging: readonly IAlarm[], { topics, network, part = [] }: AlarmsProps): void {
     // Context values from a command line are strings.
     if ([true, 'true'].includes(this.node.tryGetContext(NO_COMPOSITE))) {
       for (const alarm of paging) (alarm as Alarm).addAlarmAction(topics.wake);

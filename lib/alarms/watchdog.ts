@@ -26,7 +26,7 @@ export interface WatchedGroup {
 export class Watchdog extends StepLambda<typeof watchdog> {
   readonly #network: string;
   readonly #scheduleRole: Role;
-  #seesSnapshots = false;
+  #canDescribeSnapshots = false;
   /** The KMS keys of all groups. The first group's schedule checks them all, including those of groups added later. */
   readonly #keys = new Set<string>();
 
@@ -61,7 +61,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
       actions: ['secretsmanager:DescribeSecret'],
       resources: nodes.flatMap(({ credentials, identities }) => [
         ...credentials,
-        ...(identities === undefined ? [] : [this.#secretNamed(identities)]),
+        ...(identities === undefined ? [] : [this.#buildSecretArnPattern(identities)]),
       ]),
     });
     allowDescribingDatabases(
@@ -69,8 +69,8 @@ export class Watchdog extends StepLambda<typeof watchdog> {
       nodes.flatMap(({ replication }) => replication?.databases ?? []),
     );
     for (const key of keys) this.#keys.add(key);
-    if (snapshots && !this.#seesSnapshots) allowDescribingSnapshots(this.role);
-    this.#seesSnapshots ||= snapshots;
+    if (snapshots && !this.#canDescribeSnapshots) allowDescribingSnapshots(this.role);
+    this.#canDescribeSnapshots ||= snapshots;
     new CfnSchedule(this, `Schedule${group}`, {
       scheduleExpression: 'rate(5 minutes)',
       flexibleTimeWindow: { mode: 'OFF' },
@@ -90,7 +90,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 
   /** Secrets Manager adds a hyphen and six characters to the name. */
-  #secretNamed(name: string): string {
+  #buildSecretArnPattern(name: string): string {
     const { partition, region, account } = Stack.of(this);
     return `arn:${partition}:secretsmanager:${region}:${account}:secret:${name}-??????`;
   }

@@ -73,7 +73,7 @@ function createStates(scope: Construct, steps: ChainSteps) {
       input: { run: asked, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    isItOurs: createChoice(scope, 'Is it ours?', isEqual(claimChainSlot.outcome, 'taken')),
+    branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimChainSlot.outcome, 'taken')),
     agree: steps.agreeEnd.task('Agree on the end', claimed),
     plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [VAULT_RETRY] }),
     // Sequential, because exporting two files at once would not be faster.
@@ -81,23 +81,23 @@ function createStates(scope: Construct, steps: ChainSteps) {
       items: planRanges.ranges,
       as: 'range',
       and: { run, fence },
-      atOnce: 1,
+      maxConcurrency: 1,
       body: exported,
     }),
     seal: steps.sealChain.task('Seal the history', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
     done: new Succeed(scope, 'Done'),
-    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    recordFailure: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
     end: createFailStates(scope, failure),
   };
 }
 
 function buildFlow(scope: Construct, steps: ChainSteps): Chain {
-  const { claim, isItOurs, agree, plan, files, seal, done, tellWhy, end } = createStates(scope, steps);
+  const { claim, branchOnClaim, agree, plan, files, seal, done, recordFailure, end } = createStates(scope, steps);
   const backup = agree.next(plan).next(files).next(seal).next(done);
-  for (const each of [agree, plan, files, seal]) each.addCatch(tellWhy, buildCatchProps(runState.failure));
+  for (const each of [agree, plan, files, seal]) each.addCatch(recordFailure, buildCatchProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  tellWhy.addCatch(end, buildCatchProps(runState.untold)).next(end);
+  recordFailure.addCatch(end, buildCatchProps(runState.untold)).next(end);
   claim.addCatch(end, buildCatchProps(runState.failure));
-  return claim.next(isItOurs(backup, done));
+  return claim.next(branchOnClaim(backup, done));
 }

@@ -40,19 +40,22 @@ function createStates(scope: Construct, steps: SecondVaultSteps) {
   const { snapshots, lookUntil } = copyVault;
   return {
     copy: steps.copyVault.task('Copy what is lacking', { input: {}, retries: [VAULT_RETRY] }),
-    isItAll: createChoice(scope, 'Is that all?', isTrue(copyVault.done)),
-    bring: steps.copySnapshots.task('Bring the snapshots further', {
+    branchOnObjectsCopied: createChoice(scope, 'Is that all?', isTrue(copyVault.done)),
+    advanceCopies: steps.copySnapshots.task('Bring the snapshots further', {
       input: { snapshots, lookUntil },
       retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
     }),
-    areTheyThere: createChoice(scope, 'Is nothing to be waited for?', isTrue(copySnapshots.done)),
+    branchOnSnapshotsCopied: createChoice(scope, 'Is nothing to be waited for?', isTrue(copySnapshots.done)),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(copySnapshots.waitSeconds)) }),
     done: new Succeed(scope, 'Done'),
   };
 }
 
 function buildFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
-  const { copy, isItAll, bring, areTheyThere, wait, done } = createStates(scope, steps);
-  const snapshots = bring.next(areTheyThere(done, wait.next(bring)));
-  return copy.next(isItAll(snapshots, copy));
+  const { copy, branchOnObjectsCopied, advanceCopies, branchOnSnapshotsCopied, wait, done } = createStates(
+    scope,
+    steps,
+  );
+  const snapshots = advanceCopies.next(branchOnSnapshotsCopied(done, wait.next(advanceCopies)));
+  return copy.next(branchOnObjectsCopied(snapshots, copy));
 }

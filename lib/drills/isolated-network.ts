@@ -42,10 +42,10 @@ export class IsolatedNetwork extends Construct {
       return new CfnSubnet(this, `Subnet${n + 1}`, { vpcId: vpc.ref, cidrBlock, availabilityZone }).ref;
     });
     const toDatabases = { ipProtocol: 'tcp', fromPort: DRILL_PORT, toPort: DRILL_PORT };
-    const reader = this.#group('Reader', vpc, 'reads restored databases', {
+    const reader = this.#createSecurityGroup('Reader', vpc, 'reads restored databases', {
       securityGroupEgress: [{ cidrIp: CIDR_BLOCK, ...toDatabases, description: 'restored databases' }],
     });
-    const databases = this.#group('Databases', vpc, 'restored databases', {
+    const databases = this.#createSecurityGroup('Databases', vpc, 'restored databases', {
       securityGroupIngress: [{ sourceSecurityGroupId: reader.attrGroupId, ...toDatabases, description: 'the reader' }],
       securityGroupEgress: [DENY_ALL_EGRESS],
     });
@@ -57,7 +57,7 @@ export class IsolatedNetwork extends Construct {
     this.databases = { subnetGroup: group.ref, securityGroup: databases.attrGroupId };
   }
 
-  #group(id: string, vpc: CfnVPC, what: string, rules: Partial<CfnSecurityGroupProps>): CfnSecurityGroup {
+  #createSecurityGroup(id: string, vpc: CfnVPC, what: string, rules: Partial<CfnSecurityGroupProps>): CfnSecurityGroup {
     return new CfnSecurityGroup(this, id, { vpcId: vpc.ref, groupDescription: `Ledgerhold: ${what}`, ...rules });
   }
 }

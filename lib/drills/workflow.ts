@@ -61,7 +61,7 @@ function buildOpenFilesState(scope: Construct, { open }: DrillSteps) {
     items: drillBegin.files,
     as: 'component',
     and: { node: asked.node, seq: drillBegin.seq },
-    atOnce: FILE_CONCURRENCY,
+    maxConcurrency: FILE_CONCURRENCY,
     body: task,
     results: opened,
   });
@@ -73,13 +73,13 @@ function buildFlow(scope: Construct, steps: DrillSteps): IChainable {
   const { seq, began, failures } = drillBegin;
   const done = new Succeed(scope, 'Done');
   /** Repeats the cleanup step until no copy is left. */
-  const sweep = (when: string, next: IChainable) => {
+  const buildCleanupLoop = (when: string, next: IChainable) => {
     const task = clean.task(`Remove copies ${when}`, { input: { node }, retries: [RDS_RETRY] });
     const wait = new Wait(scope, `Wait ${when}`, { time: WaitTime.secondsPath(getJsonPath(drillClean.waitSeconds)) });
     return task.next(createChoice(scope, `Is nothing left ${when}?`, isTrue(drillClean.done))(next, wait.next(task)));
   };
   const wasRecorded = createChoice(scope, 'Is it recorded?', isEqual(failures.record.Error, ''));
-  const after = sweep('afterwards', wasRecorded(done, createFailStates(scope, failures.record)));
+  const after = buildCleanupLoop('afterwards', wasRecorded(done, createFailStates(scope, failures.record)));
 
   const record = check.task('Check and record', {
     input: { node, seq, began, opened, failure: failures.restore },
@@ -100,5 +100,5 @@ function buildFlow(scope: Construct, steps: DrillSteps): IChainable {
   const isWanted = createChoice(scope, 'Is a drill wanted?', isTrue(drillBegin.wanted));
   return begin
     .task('Look what is due', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
-    .next(sweep('before', isWanted(drill, done)));
+    .next(buildCleanupLoop('before', isWanted(drill, done)));
 }

@@ -75,7 +75,7 @@ export class MemberApi extends Construct {
         });
       },
     });
-    this.api = this.#gateway(storage.network);
+    this.api = this.#createRestApi(storage.network);
     const integration = new LambdaIntegration(this.step.lambda, { allowTestInvoke: false });
     const requestValidator = this.api.addRequestValidator('Valid', {
       validateRequestBody: true,
@@ -88,7 +88,7 @@ export class MemberApi extends Construct {
     new CfnOutput(this, 'Url', { value: this.api.url });
   }
 
-  #gateway(network: string): RestApi {
+  #createRestApi(network: string): RestApi {
     const api = new RestApi(this, 'Api', {
       restApiName: `ledgerhold-${network}-members`,
       description: `Ledgerhold: members of ${network}`,

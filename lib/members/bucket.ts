@@ -43,7 +43,7 @@ export class MemberBucket extends Construct {
     const stack = Stack.of(this);
     const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
     this.keyStatement = PolicyStatement.fromJson(buildMemberKeyStatement(access, stack.region));
-    this.key = this.#key(spec);
+    this.key = this.#createOrImportKey(spec);
     this.bucket = new Bucket(this, 'Bucket', {
       ...getBucketNameProps(spec),
       ...getObjectLockProps(spec),
@@ -66,7 +66,7 @@ export class MemberBucket extends Construct {
     Validations.of(this.bucket).acknowledge({ id: 'AwsSolutions-S1', reason });
   }
 
-  #key(spec: MemberBucketSpec): IKey | undefined {
+  #createOrImportKey(spec: MemberBucketSpec): IKey | undefined {
     if (spec.key === undefined) return undefined;
     if (spec.key !== 'new') return Key.fromKeyArn(this, 'Key', spec.key);
     const stack = Stack.of(this);

@@ -14,9 +14,9 @@ export function buildDeliveryRoleArn(scope: Construct, { network, namedRegion }:
 }
 
 /**
- * The role that members allow into their buckets. Each session is limited to one bucket and prefix of an account on the
- * list, so this policy has all that any delivery or check may do. It may delete only canaries, and the member must
- * refuse that. The list of members is too long for a policy: `docs/decisions/0015-the-list-of-members.md`.
+ * The role that members allow into their buckets. Each session is limited to one bucket and prefix of a listed
+ * account, so this policy is the union of what any delivery or check may do. It may delete only test files, to verify
+ * that the member denies it. The member list is too long for a policy: `docs/decisions/0015-the-list-of-members.md`.
  */
 export function createDeliveryRole(
   scope: Construct,

@@ -56,7 +56,12 @@ function buildFlow(scope: Construct, steps: DeliverySteps): IChainable {
     input: { page: pageState.page },
     retries: [STEP_FUNCTIONS_RETRY],
   });
-  const mapProps = { items: runState.listMembers.pages, as: 'page', atOnce: PAGE_CONCURRENCY, body: start } as const;
+  const mapProps = {
+    items: runState.listMembers.pages,
+    as: 'page',
+    maxConcurrency: PAGE_CONCURRENCY,
+    body: start,
+  } as const;
   const isThereMore = createChoice(scope, 'Are there others?', isTrue(runState.listMembers.more));
   return list.next(createMapState(scope, 'Page by page', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
 }

@@ -69,7 +69,7 @@ const BACKUP_WINDOW_RETRY = {
 /** More concurrent captures would compete for the source's disk and network, and not be faster. */
 const CAPTURE_CONCURRENCY = 8;
 
-/** The largest spread that a run may ask for, 48 h, and 4 h for its last capture. */
+/** The largest allowed time between a run's first and last capture (48 h), plus 4 h for the last capture. */
 const MAX_RUN_DURATION = Duration.hours(52);
 
 /**
@@ -100,7 +100,7 @@ function createStates(scope: Construct, steps: BackupSteps) {
       input: { run: asked, holder: executionId },
       retries: [VAULT_RETRY],
     }),
-    isItOurs: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),
+    branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),
     preflight: steps.preflight.task('Look for room', {
       input: { run },
       retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
@@ -114,7 +114,7 @@ function createStates(scope: Construct, steps: BackupSteps) {
       input: { ticket, handle },
       retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
     }),
-    hasItEnded: createChoice(scope, 'Has it ended?', isTrue(pollCapture.ended)),
+    branchOnEnded: createChoice(scope, 'Has it ended?', isTrue(pollCapture.ended)),
     wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(pollCapture.waitSeconds)) }),
     finish: steps.finishCapture.task('Finish the capture', {
       input: { ticket, handle },
@@ -126,7 +126,7 @@ function createStates(scope: Construct, steps: BackupSteps) {
       retries: [VAULT_RETRY, SECRETS_RETRY],
     }),
     done: new Succeed(scope, 'Done'),
-    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    recordFailure: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
     failed: createFailStates(scope, failure),
   };
 }
@@ -139,28 +139,32 @@ function buildWavesMap(scope: Construct, capture: IChainable): MapState {
     items: waveState.wave,
     as: 'ticket',
     and: waveContext,
-    atOnce: CAPTURE_CONCURRENCY,
+    maxConcurrency: CAPTURE_CONCURRENCY,
     body: capture,
   } as const;
   const wave = createMapState(scope, 'Side by side', mapProps);
   const { waves } = runState.planWaves;
-  return createMapState(scope, 'Wave after wave', { items: waves, as: 'wave', and: runContext, atOnce: 1, body: wave });
+  return createMapState(scope, 'Wave after wave', {
+    items: waves,
+    as: 'wave',
+    and: runContext,
+    maxConcurrency: 1,
+    body: wave,
+  });
 }
 
 function buildFlow(scope: Construct, steps: BackupSteps): Chain {
-  const { claim, isItOurs, preflight, plan, seal, promote, done, tellWhy, failed, ...capture } = createStates(
-    scope,
-    steps,
-  );
-  const { start, poll, hasItEnded, wait, finish } = capture;
+  const { claim, branchOnClaim, preflight, plan, seal, promote, done, recordFailure, failed, ...capture } =
+    createStates(scope, steps);
+  const { start, poll, branchOnEnded, wait, finish } = capture;
 
-  const captures = buildWavesMap(scope, start.next(poll.next(hasItEnded(finish, wait.next(poll)))));
+  const captures = buildWavesMap(scope, start.next(poll.next(branchOnEnded(finish, wait.next(poll)))));
   const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
   for (const each of [preflight, plan, captures, seal, promote])
-    each.addCatch(tellWhy, buildCatchProps(runState.failure));
+    each.addCatch(recordFailure, buildCatchProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  tellWhy.addCatch(failed, buildCatchProps(runState.untold)).next(failed);
+  recordFailure.addCatch(failed, buildCatchProps(runState.untold)).next(failed);
   claim.addCatch(failed, buildCatchProps(runState.failure));
-  return claim.next(isItOurs(backup, done));
+  return claim.next(branchOnClaim(backup, done));
 }

@@ -49,9 +49,9 @@ export class DumpTasks extends Construct {
     this.cluster = new CfnCluster(this, 'Cluster', {
       clusterSettings: [{ name: 'containerInsights', value: 'enabled' }],
     });
-    const image = this.#image();
+    const image = this.#createImage();
     const nodes = Object.entries(props.fargate);
-    this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#task(name, node, image, props)]));
+    this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#createTaskDefinition(name, node, image, props)]));
     this.places = Object.fromEntries(
       [...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]),
     );
@@ -86,12 +86,17 @@ export class DumpTasks extends Construct {
   }
 
   /** Docker builds the image when the stack is deployed, not before. */
-  #image(): ContainerImage {
+  #createImage(): ContainerImage {
     if (this.node.tryGetContext(UNBUNDLED) === true) return createPlaceholderImage(this);
     return ContainerImage.fromAsset(bundleDumpTask(), { platform: Platform.LINUX_AMD64 });
   }
 
-  #task(name: string, node: FargateNode, image: ContainerImage, { storage, captures }: DumpTasksProps): NodeTask {
+  #createTaskDefinition(
+    name: string,
+    node: FargateNode,
+    image: ContainerImage,
+    { storage, captures }: DumpTasksProps,
+  ): NodeTask {
     const scope = new Construct(this, name);
     const assumedBy = new ServicePrincipal('ecs-tasks.amazonaws.com');
     const taskRole = new Role(scope, 'TaskRole', { assumedBy });

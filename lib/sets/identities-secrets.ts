@@ -57,7 +57,7 @@ export class IdentitiesSecrets extends Construct {
     this.key = specs.length === 0 ? undefined : storage.identitiesKey;
     const retainedArns = storage.retained?.secrets ?? [];
     this.arns = specs.map(
-      (each) => findRetainedSecretArn(retainedArns, each.secretName) ?? this.#secretOf(each).secretArn,
+      (each) => findRetainedSecretArn(retainedArns, each.secretName) ?? this.#createSecret(each).secretArn,
     );
   }
 
@@ -91,7 +91,7 @@ export class IdentitiesSecrets extends Construct {
     });
   }
 
-  #secretOf({ id, secretName, what }: SecretSpec): Secret {
+  #createSecret({ id, secretName, what }: SecretSpec): Secret {
     const secret = new Secret(this, id, {
       secretName,
       description: `${what}: the newest that a sealed set holds are AWSCURRENT`,

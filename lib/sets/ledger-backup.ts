@@ -126,14 +126,14 @@ export class LedgerBackup extends Construct {
       }),
       ...(first ? { ofNetwork: { snapshots } } : { part: getGroupNamePart(group) }),
     });
-    if (first) this.#show(watched, props.members ?? false);
+    if (first) this.#createDashboard(watched, props.members ?? false);
     new CfnOutput(this, 'Vault', { value: this.storage.bucket.s3UrlForObject(network) });
     // For verification, get the public key from this KMS key and not from the vault.
     new CfnOutput(this, 'SigningKey', { value: this.storage.signingKey.keyArn });
     new CfnOutput(this, 'BackupArn', { value: stateMachine.stateMachineArn });
   }
 
-  #show(nodes: readonly WatchedNode[], members: boolean): void {
+  #createDashboard(nodes: readonly WatchedNode[], members: boolean): void {
     new LedgerDashboard(this, 'Dashboard', {
       network: this.storage.network,
       namedRegion: this.storage.namedRegion,

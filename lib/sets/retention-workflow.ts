@@ -54,6 +54,11 @@ function buildFlow(scope: Construct, steps: RetentionSteps): Chain {
   });
   // Catching hides no failure: an alarm counts this Lambda's errors.
   retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchProps(nodeState.failure));
-  const mapProps = { items: runState.listNodes.nodes, as: 'node', atOnce: NODE_CONCURRENCY, body: retain } as const;
+  const mapProps = {
+    items: runState.listNodes.nodes,
+    as: 'node',
+    maxConcurrency: NODE_CONCURRENCY,
+    body: retain,
+  } as const;
   return list.next(createMapState(scope, 'Node by node', mapProps)).next(new Succeed(scope, 'Done'));
 }

@@ -49,7 +49,11 @@ export class Schedules extends Construct {
         new Schedule(this, run.node, {
           description: `Ledgerhold: backup of ${run.node} in ${run.network}`,
           schedule: buildCronExpression(everySeconds, timeZone),
-          target: this.#start(stateMachine, { ...run, slot: ContextAttribute.scheduledTime, reason: 'schedule' }),
+          target: this.#createStartTarget(stateMachine, {
+            ...run,
+            slot: ContextAttribute.scheduledTime,
+            reason: 'schedule',
+          }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),
           enabled,
@@ -57,7 +61,7 @@ export class Schedules extends Construct {
     );
   }
 
-  #start({ stateMachineArn }: StateMachine, run: object): IScheduleTarget {
+  #createStartTarget({ stateMachineArn }: StateMachine, run: object): IScheduleTarget {
     return {
       bind: () => ({
         arn: stateMachineArn,

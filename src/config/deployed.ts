@@ -13,7 +13,7 @@ interface MonitoredStack {
   /** Enabled nodes or chains, with the number of their components. */
   readonly nodes: readonly {
     readonly components: number;
-    readonly keeps: boolean;
+    readonly hasIdentitiesSecret: boolean;
     readonly secrets: boolean;
     readonly replicated?: boolean;
   }[];
@@ -75,14 +75,14 @@ const getMonitoredNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['node
   nodes
     .filter(({ enabled }) => enabled)
     .map(({ run: { node, components }, replication }) => {
-      const keeps = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
-      const secrets = keeps || listCaptureSecretArns(captures[node] ?? {}).length > 0;
-      return { components: components.length, keeps, secrets, replicated: replication !== undefined };
+      const hasIdentitiesSecret = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
+      const secrets = hasIdentitiesSecret || listCaptureSecretArns(captures[node] ?? {}).length > 0;
+      return { components: components.length, hasIdentitiesSecret, secrets, replicated: replication !== undefined };
     });
 
 const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
 const CHAIN: MonitoredStack = {
-  nodes: [{ components: 1, keeps: false, secrets: false }],
+  nodes: [{ components: 1, hasIdentitiesSecret: false, secrets: false }],
   chain: true,
   has: new Set(PER_WORKFLOW),
 };
@@ -103,8 +103,8 @@ function getStackSingletons(
 
 function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
   const { each, metric } = getAwsRule(name);
-  const watched = nodes.filter(({ keeps, secrets }) => {
-    if (name === 'IDENTITIES_MISSING') return keeps;
+  const watched = nodes.filter(({ hasIdentitiesSecret, secrets }) => {
+    if (name === 'IDENTITIES_MISSING') return hasIdentitiesSecret;
     return name !== 'IDENTITY_UNREADABLE' || secrets;
   });
   if (each === 'component') return sumCounts(watched.map(({ components: count }) => ({ count })));

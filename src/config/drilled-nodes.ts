@@ -22,7 +22,7 @@ export function getDrilledNodes(config: Config): DrilledNode[] {
     const sources = Object.values(components);
     const clusters = sources.some(({ rdsCluster }) => rdsCluster !== undefined);
     const restores = clusters || sources.some(({ rds }) => rds !== undefined);
-    // Sets that this machine makes are encrypted with its own key.
+    // A drill on AWS cannot open sets that are captured outside AWS, because they use another encryption key.
     const opens = open && !Object.values(captured[node] ?? {}).some((source) => 'elsewhere' in source);
     return enabled && (restores || opens) ? [{ node, restores, clusters }] : [];
   });

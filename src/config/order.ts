@@ -71,7 +71,7 @@ export function findOrderProblems({ nodes }: { readonly nodes: readonly AnyNode[
   });
 }
 
-/** The positions of a volume's database are known only if nothing writes while its snapshot is taken. */
+/** Reports volume captures without `quiesce`: positions are reliable only if nothing writes during the snapshot. */
 function findVolumeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
   const { writers } = getSetLedger(node.protocol);
   if (writers?.(node) !== undefined) return [];

@@ -89,8 +89,8 @@ function toUnionFindings(issue: z.core.$ZodIssueInvalidUnion, path: Path, source
     const message = value === undefined ? MISSING : 'not a valid value';
     return [{ path, message, candidates, word: String(value) }];
   }
-  const branches = issue.errors.map((errors) => ({ errors, misfit: errors.some(isWrongTypeAtRoot) }));
-  const ofType = branches.filter(({ misfit }) => !misfit);
+  const branches = issue.errors.map((errors) => ({ errors, hasWrongType: errors.some(isWrongTypeAtRoot) }));
+  const ofType = branches.filter(({ hasWrongType }) => !hasWrongType);
   const [best] = (ofType.length > 0 ? ofType : branches).sort((a, b) => a.errors.length - b.errors.length);
   return dropFollowUpIssues(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
 }

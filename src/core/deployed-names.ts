@@ -26,7 +26,7 @@ export function getStackName(network: string, of: StackKind): string {
   return ['Ledgerhold', network, ...parts].join('-');
 }
 
-/** Names a second vault's stack. `region` is as in `regional`: two Regions may have their second vaults in one. */
+/** Names a second vault's stack. `region` keeps the names distinct if two deployments use the same second Region. */
 export const getSecondStackName = (network: string, region?: string): string =>
   region === undefined ? getStackName(network, 'Second') : ['Ledgerhold', network, 'Of', region, 'Second'].join('-');
 

@@ -17,7 +17,7 @@ export interface Journal {
   failure(what: string, about: LogFields, error: unknown): void;
 }
 
-/** Numbers for alarms and the dashboard (`src/core/alarms/gauges.ts`). */
+/** Emits the metrics for alarms and the dashboard (`src/core/alarms/gauges.ts`). */
 export interface Gauges {
   set<Name extends GaugeName>(name: Name, value: number, of: GaugeDimensions<Name>): void;
 }
@@ -37,7 +37,7 @@ export interface Signer {
   sign(bytes: Uint8Array): Promise<Uint8Array>;
 }
 
-/** Bytes in, bytes out, in order and in bounded memory. A chunk is valid until the next is asked for. */
+/** Transforms a byte stream in order and in bounded memory. A chunk is valid until the next one is requested. */
 export type ByteFilter = (source: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
 /** Encrypts artifacts for keys that the capturing machine does not have. */

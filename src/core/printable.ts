@@ -18,7 +18,7 @@ export const escapeInvisible = (line: string): string =>
 
 const toUnicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-/** Like `escaped`, but also truncates a long line for display. */
+/** Like `escapeInvisible`, but also truncates a long line for display. */
 export function toPrintableLine(line: string): string {
   const text = escapeInvisible(line);
   if (text.length <= MAX_LINE_LENGTH) return text;

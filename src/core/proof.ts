@@ -104,7 +104,7 @@ function verifyPredecessorReference(
   return [createViolation('ORDER_VIOLATED', component, text)];
 }
 
-/** Violated outranks unknown, unknown outranks proven; notes change nothing. */
+/** Returns the most severe status of the findings: `violated`, then `unknown`, then `proven`. Notes are ignored. */
 export function getFindingsStatus(findings: readonly Finding[]): 'proven' | 'violated' | 'unknown' {
   if (findings.some(({ level }) => level === 'violation')) return 'violated';
   return findings.some(({ level }) => level === 'unknown') ? 'unknown' : 'proven';

@@ -76,7 +76,7 @@ export function syncTreeFolder(tree: FolderTree, path: string): Promise<void> {
   return current.next;
 }
 
-/** Undefined for a folder. Throws `VaultUnavailable` for anything that is neither a file nor a folder. */
+/** Returns the stats of a regular file, or undefined for a folder. Throws `VaultUnavailable` for anything else. */
 export function toFileStats(path: string, stats: Stats): Stats | undefined {
   if (stats.isFile()) return stats;
   if (stats.isDirectory()) return undefined;

@@ -51,7 +51,7 @@ async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: strin
   return { temporary, file: await translateDiskErrors(tree.root, open(temporary, NEW_FILE, 0o600)) };
 }
 
-/** Throws `InvalidKey` if the key is a folder. */
+/** Whether an object exists under the key. Throws `InvalidKey` if the key is a folder. */
 async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
   checkKey(key);
   // Most keys do not exist, so check for symbolic links only if the path does.

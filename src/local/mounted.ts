@@ -29,7 +29,7 @@ export async function recordMountPoint(state: string, vault: string): Promise<vo
     .catch(() => {});
 }
 
-/** Rejects with `VaultUnavailable` if the vault's disk is unmounted, lest a new vault start below its mount point. */
+/** Rejects with `VaultUnavailable` if the vault's disk is unmounted, so that no new vault starts in the mount point. */
 export async function assertMounted(state: string, vault: string): Promise<void> {
   const before = (await readMounts(state))[vault];
   const now = await findMountPoint(vault);

@@ -20,7 +20,10 @@ const MAX_FILE_BYTES = 2 ** 20;
 const LOCK_TIMEOUT_MS = 10_000;
 const POLL_MS = 20;
 
-/** Undefined if there is no file. Rejects with `SeenUnreadable`, or with `UnknownFormat` if a newer version wrote it. */
+/**
+ * Reads the manifests that the last verification saw. Undefined if there is no file. Rejects with `SeenUnreadable`, or
+ * with `UnknownFormat` if a newer version wrote it.
+ */
 export async function readSeen(path: string): Promise<Seen | undefined> {
   try {
     return parseDocument(path, await readBounded(path), Seen);

@@ -1,6 +1,6 @@
 import type { Dimension, GaugeName } from './gauges.ts';
 
-/** When AWS raises an alarm. Each value of its metric belongs to one network, node, component or workflow. */
+/** The rule of a CloudWatch alarm. Each value of its metric belongs to one network, node, component or workflow. */
 export interface AwsRule {
   readonly metric: AlarmMetric;
   /** The scope of the alarm: one alarm is created per resource of this kind. */

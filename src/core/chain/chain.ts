@@ -58,7 +58,7 @@ export type ChainAgreement = z.infer<typeof ChainAgreement>;
 export const FileCompression = z.enum(['none', 'gzip', 'zstd']);
 export type FileCompression = z.infer<typeof FileCompression>;
 
-/** One chain file: its blocks, its bytes, and who agreed. The signature of the manifest that cites it covers it. */
+/** Describes one chain file: its blocks, size, digest and agreeing validators. Signed through its manifest. */
 export const ChainRecord = z.strictObject({
   format: z.literal('ledgerhold/chain-record/1'),
   network: NetworkName,
@@ -140,7 +140,7 @@ export const FILES_PER_RUN = 100;
 export const hasReachedFileLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean =>
   records.length >= FILES_PER_RUN;
 
-/** Splits `start` to `end` into ranges of at most `most` blocks. */
+/** Splits `start` to `end` into ranges of at most `maxBlocks` blocks. */
 export function splitBlockRange(start: number, end: number, maxBlocks: number): BlockRange[] {
   const count = Math.max(0, Math.ceil((end - start + 1) / maxBlocks));
   return Array.from({ length: count }, (_, n) => ({
@@ -165,7 +165,7 @@ export const NodeBehind = defineError('NodeBehind', 'external');
 /** The chain was reorganised after the run agreed on its end. */
 export const ReorganisedMeanwhile = defineError('ReorganisedMeanwhile', 'external');
 
-/** Another run sealed the same number first. Its manifest may have the blocks that this run exported. */
+/** Another run wrote the same manifest number first. Its manifest may have the blocks that this run exported. */
 export const HistoryMoved = defineError('HistoryMoved', 'external');
 
 /** The history is damaged: a record is missing, has changed, or does not follow the one before it. */

@@ -127,7 +127,7 @@ function estimateOperatingCosts(
       `${keys} keys; a signature and a data key a run`,
       keys * prices.kmsPerKeyMonth + (runs / 1e4) * (prices.kmsPer10000Signatures + prices.kmsPer10000Calls),
     ),
-    // The client's secret is read once. The node's own one is described, written and promoted.
+    // Four calls: read the OAuth client's secret, then describe, write and promote the node's identities secret.
     createCostLine(
       'Secrets Manager',
       `${secrets} secrets of the stacks; 4 calls a run of a node that has them`,
@@ -164,15 +164,15 @@ function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLin
 
 /** The first snapshot of a database is complete. Each further one adds only what has changed. */
 function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
-  const kept = (getSizes: (node: NodeLoad) => readonly number[]) =>
+  const sumRetainedGibibytes = (getSizes: (node: NodeLoad) => readonly number[]) =>
     sum(
       nodes,
       (node) =>
         sum(getSizes(node), (size) => size) * (1 + COST_ASSUMPTIONS.changedShare * Math.max(0, node.setsKept - 1)),
     );
-  const gibibytes = kept((node) => node.snapshotGibibytes);
+  const gibibytes = sumRetainedGibibytes((node) => node.snapshotGibibytes);
   if (gibibytes === 0) return [];
-  const auroraTotal = kept(({ auroraGibibytes = [] }) => auroraGibibytes);
+  const auroraTotal = sumRetainedGibibytes(({ auroraGibibytes = [] }) => auroraGibibytes);
   const how = `${formatCount(gibibytes)} GiB: each database once, plus ${COST_ASSUMPTIONS.changedShare * 100} % of it for each further set kept`;
   const dollars =
     (gibibytes - auroraTotal) * prices.rdsSnapshotPerGibibyteMonth + auroraTotal * prices.auroraBackupPerGibibyteMonth;

@@ -52,7 +52,7 @@ export function countDeliveryRequests(shipment: Shipment): Requests {
   return {
     // A manifest is read with its agreement and signature, and a file's size before it is copied.
     reads: 14 * turns + 3 * shipment.manifests + shipment.records + shipment.files,
-    // With each receipt go its signature and the check for the public key.
+    // Each receipt takes three requests: the receipt, its signature and the check for the public key.
     writes: 13 * turns + 3 * countDeliveryReceipts(shipment),
   };
 }

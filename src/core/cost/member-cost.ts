@@ -15,11 +15,11 @@ import type { Prices } from './prices.ts';
 /** The inputs of a member's cost estimate. */
 export interface MemberLoad {
   readonly member: string;
-  /** Whether its bucket is in another Region than the vault. */
+  /** Whether the member's bucket is in another Region than the vault. */
   readonly elsewhere: boolean;
   /** Whether Step Functions delivers. Otherwise a process of the operator does. */
   readonly onAws: boolean;
-  /** Whether it encrypts with its own key. */
+  /** Whether the member's bucket is encrypted with the member's own KMS key. */
   readonly ownKey: boolean;
   /** Whether we may read delivered files back. */
   readonly reads: boolean;
@@ -60,9 +60,9 @@ const MONTH_DAYS = 30;
 const LAMBDA_GIBIBYTES = 1;
 const GIGABYTE = 1e9;
 
-/** `ours`: prices in the vault's Region. `theirs`: in the member's. */
-export function estimateMemberCost(load: MemberLoad, ours: Prices, theirs: Prices): MemberCost {
-  const lines = [...estimateNetworkShare(load, ours), ...estimateMemberShare(load, theirs)];
+/** Estimates what deliveries to one member cost the network and the member, each at the prices of its Region. */
+export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, memberPrices: Prices): MemberCost {
+  const lines = [...estimateNetworkShare(load, vaultPrices), ...estimateMemberShare(load, memberPrices)];
   const sumPayerCosts = (payer: Payer) => {
     const own = lines.filter((line) => line.payer === payer);
     return {
@@ -96,21 +96,25 @@ function estimateNetworkShare(load: MemberLoad, prices: Prices): MemberCostLine[
   const sent = computeBackfillAndMonth(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [
-    ours('Requests to the vault', `${formatCount(history.objects)} objects; ${each}`, {
+    createNetworkCostLine('Requests to the vault', `${formatCount(history.objects)} objects; ${each}`, {
       backfill: requests.backfill,
       month: requests.month + pollCost,
     }),
     ...(onAws ? estimateOrchestrationCosts(load, prices) : []),
-    ours('Signatures', `${formatCount(signed.backfill)} receipts, and ${formatCount(month)} a month`, {
+    createNetworkCostLine('Signatures', `${formatCount(signed.backfill)} receipts, and ${formatCount(month)} a month`, {
       backfill: signed.backfill * perSignature,
       month: month * perSignature,
     }),
     ...(elsewhere
       ? [
-          ours('Transfer', `to its Region: ${sent.backfill.toFixed(1)} GB, and ${sent.month.toFixed(1)} GB a month`, {
-            backfill: sent.backfill * perGigabyte,
-            month: sent.month * perGigabyte,
-          }),
+          createNetworkCostLine(
+            'Transfer',
+            `to its Region: ${sent.backfill.toFixed(1)} GB, and ${sent.month.toFixed(1)} GB a month`,
+            {
+              backfill: sent.backfill * perGigabyte,
+              month: sent.month * perGigabyte,
+            },
+          ),
         ]
       : []),
   ];
@@ -131,7 +135,7 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;
   const perTransition = prices.stepFunctionsPer1000Transitions / 1000;
   return [
-    ours(
+    createNetworkCostLine(
       'Step Functions',
       `${formatCount(transitions.backfill)} transitions, and ${formatCount(transitions.month)} a month`,
       {
@@ -139,7 +143,7 @@ function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCos
         month: transitions.month * perTransition,
       },
     ),
-    ours('Lambda', `${formatCount(turns.backfill)} turns, and ${formatCount(turns.month)} a month`, {
+    createNetworkCostLine('Lambda', `${formatCount(turns.backfill)} turns, and ${formatCount(turns.month)} a month`, {
       backfill: estimateLambdaCost('backfill'),
       month: estimateLambdaCost('month'),
     }),
@@ -150,7 +154,7 @@ function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[]
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
   const put = computeBackfillAndMonth(load, ({ objects }) => objects);
   const held = (history.bytes + run.bytes * runsAMonth) / GIGABYTE;
-  const theirs = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
+  const createMemberCostLine = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
     payer: 'member',
     what,
     how,
@@ -164,19 +168,26 @@ function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[]
   const aWeek = (history.objects / 1000) * prices.s3Per1000Reads + sentBack;
   const how = `${formatCount(history.objects)} objects a week${elsewhere ? ', sent to the vault’s Region' : ''}`;
   return [
-    theirs(
+    createMemberCostLine(
       'Objects put',
       `${formatCount(put.backfill)}, and ${formatCount(put.month)} a month`,
       requests.backfill * perPut,
       requests.month * perPut,
     ),
-    theirs('Storage', `${held.toFixed(1)} GB at the end of the month`, 0, held * prices.s3PerGigabyteMonth),
-    ...(ownKey ? [theirs('Key', 'its own key; an S3 Bucket Key keeps the calls few', 0, prices.kmsPerKeyMonth)] : []),
-    ...(reads ? [theirs('Reading back', how, 0, (MONTH_DAYS / READ_BACK_DAYS) * aWeek)] : []),
+    createMemberCostLine(
+      'Storage',
+      `${held.toFixed(1)} GB at the end of the month`,
+      0,
+      held * prices.s3PerGigabyteMonth,
+    ),
+    ...(ownKey
+      ? [createMemberCostLine('Key', 'its own key; an S3 Bucket Key keeps the calls few', 0, prices.kmsPerKeyMonth)]
+      : []),
+    ...(reads ? [createMemberCostLine('Reading back', how, 0, (MONTH_DAYS / READ_BACK_DAYS) * aWeek)] : []),
   ];
 }
 
-const ours = (what: string, how: string, { backfill, month }: Dollars): MemberCostLine => ({
+const createNetworkCostLine = (what: string, how: string, { backfill, month }: Dollars): MemberCostLine => ({
   payer: 'network',
   what,
   how,

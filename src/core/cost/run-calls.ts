@@ -4,9 +4,9 @@ type Rule = Extract<State, { Type: 'Choice' }>['Choices'][number];
 
 /** The run-time decisions needed to simulate a workflow definition. */
 export interface RunScenario {
-  /** How many items a Map has. `turn` is the item of the Map around it, from 0. */
+  /** How many items a Map has. `outerItemIndex` is the current item of the enclosing Map, from 0. */
   readonly countItems: (map: string, turn: number) => number;
-  /** Whether a choice's rule holds at the `visit`-th time that one turn reaches it, from 1. */
+  /** Whether a Choice rule matches on the `visit`-th pass through its state, counted from 1 for each Map item. */
   readonly matchesRule: (rule: Rule, visit: number) => boolean;
 }
 

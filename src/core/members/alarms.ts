@@ -16,7 +16,7 @@ type MemberAlarm = 'MEMBER_SUSPENDED' | 'MEMBER_LAGS' | 'BACKFILL_STALLED';
 
 /** A chain is exported up to four times a day, so the alarm comes with the next delivery after a missed one. */
 export const LAG_SECONDS = 6 * 3600;
-/** Deliveries run every hour, so two without a file are not a coincidence. */
+/** Deliveries run every hour, so a backfill counts as stalled after two of them without a delivered file. */
 const STALL_SECONDS = 2 * 3600;
 
 /** The alarms of one member, each with its message; undefined if it is not raised. */

@@ -11,7 +11,7 @@ type BucketClaim = Pick<z.infer<typeof BucketDestination>, 'bucket' | 'region' |
   readonly partition?: string;
 };
 
-/** Without dots: S3 allows them, but its TLS certificate covers only one label before `.s3.<region>`. */
+/** A valid bucket name. S3 also allows dots, but its TLS certificate covers only one label before `.s3.<region>`. */
 const NAME = /^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/;
 /** Names reserved by S3: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucketnamingrules.html */
 const RESERVED = /^(xn--|sthree-|amzn-s3-demo-)|(-s3alias|--ol-s3|--x-s3|--table-s3)$/;

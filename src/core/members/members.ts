@@ -5,7 +5,7 @@ import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
 import { scheduleImmediateRetry, scheduleNextRetry } from './retry.ts';
 
-/** An organisation with a bucket of its own. Lower-case letters, digits and hyphens, at most 40. */
+/** The id of a consortium member. Lower-case letters, digits and hyphens, at most 40. */
 export const MemberId = z
   .string()
   .max(40)
@@ -50,7 +50,7 @@ export const Member = z.strictObject({
   destination: MemberDestination.nullable(),
   /** The version that registered the current destination; 0 if there is none. Earlier deliveries do not count. */
   since: z.int().min(0),
-  /** Whether the member gets the histories. After a pause, it also gets what it missed. */
+  /** Whether chain backups are delivered to the member. After a pause, it also gets what it missed. */
   environmentBackupTarget: z.boolean(),
   /** When the member became a backup target; null if it is not one. */
   targetSince: Instant.nullable(),
@@ -274,7 +274,7 @@ function createActionRefusedError(member: Member | undefined, { what }: MemberAc
   );
 }
 
-/** Whether a member gets files, now or at its next try. */
+/** Whether deliveries to a member are enabled, even if they are waiting for a retry. */
 export const isServed = ({ environmentBackupTarget, destination, state }: Member): boolean =>
   environmentBackupTarget && destination !== null && (state === 'active' || state === 'degraded');
 

@@ -17,7 +17,7 @@ export interface MemberAccess {
   /** The operator's Region, if the name of its role has it. */
   readonly operatorRegion?: string | undefined;
   readonly bucket: string;
-  /** Full ARN of the member's own KMS key for the bucket. Undefined: keys of S3 (SSE-S3). */
+  /** Full ARN of the member's own KMS key for the bucket. Undefined: S3-managed keys (SSE-S3). */
   readonly keyArn?: string | undefined;
   /** Whether we may read delivered files back, to verify that they have not changed. */
   readonly reads?: boolean | undefined;

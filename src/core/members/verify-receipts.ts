@@ -43,7 +43,7 @@ export interface ReceiptContext {
   readonly known: boolean;
   /** The vault objects that the earlier receipts list. Verifying a receipt adds its objects. */
   readonly deliveredObjects: Set<DeliverableObject>;
-  /** False if an earlier receipt cannot be read, in which case `there` may be incomplete. */
+  /** False if an earlier receipt cannot be read, in which case `deliveredObjects` may be incomplete. */
   readonly isComplete: boolean;
 }
 
@@ -118,8 +118,11 @@ const summarizeKeys = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first} and ${more.length} more`;
 
 /** Chain files have their own position in a cursor, because they may lag behind the other objects. */
-const fileSide = { reach: getFilesReach, are: (kind: string) => kind === 'file' };
-const documentSide = { reach: (cursor: Cursor | undefined) => cursor, are: (kind: string) => kind !== 'file' };
+const fileSide = { getPosition: getFilesReach, includesKind: (kind: string) => kind === 'file' };
+const documentSide = {
+  getPosition: (cursor: Cursor | undefined) => cursor,
+  includesKind: (kind: string) => kind !== 'file',
+};
 
 const isSameReach = (a: Reach, b: Reach | null | undefined): boolean =>
   a.seq === b?.seq && a.sha256 === b.sha256 && a.sealedAt === b.sealedAt && a.block === b.block;
@@ -132,7 +135,8 @@ function verifyCursors(
   shared: DeliverableIndex,
 ) {
   const found: Finding[] = [];
-  const wrong = (text: string) => void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
+  const reportWrongCursor = (text: string) =>
+    void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
   for (const [node, old] of Object.entries(before?.cursors ?? {})) {
     const now = value.cursors[node];
     const back =
@@ -140,7 +144,7 @@ function verifyCursors(
       now.seq < old.seq ||
       (now.seq === old.seq && now.sha256 !== old.sha256) ||
       (getFilesReach(now)?.seq ?? 0) < (getFilesReach(old)?.seq ?? 0);
-    if (back) wrong(`moves ${node} back before manifest ${old.seq}`);
+    if (back) reportWrongCursor(`moves ${node} back before manifest ${old.seq}`);
   }
   for (const [node, cursor] of Object.entries(value.cursors)) {
     const old = before?.cursors[node];
@@ -156,19 +160,19 @@ function verifyCursors(
     for (const { seq, sha256, sealedAt, block } of reaches) {
       const unit = shared.findUnit(node, seq);
       const same = unit?.sha256 === sha256 && unit.sealedAt === sealedAt && (unit.head?.number ?? null) === block;
-      if (!same) wrong(`has another manifest ${seq} of ${node} than this vault`);
+      if (!same) reportWrongCursor(`has another manifest ${seq} of ${node} than this vault`);
     }
     if (!isComplete) continue;
     const missing: string[] = [];
     for (const side of [fileSide, documentSide]) {
-      const upTo = side.reach(cursor)?.seq ?? 0;
-      for (let n = (side.reach(before?.cursors[node])?.seq ?? 0) + 1; n <= upTo; n++) {
-        const objects = shared.findUnit(node, n)?.objects.filter(({ kind }) => side.are(kind)) ?? [];
+      const upTo = side.getPosition(cursor)?.seq ?? 0;
+      for (let n = (side.getPosition(before?.cursors[node])?.seq ?? 0) + 1; n <= upTo; n++) {
+        const objects = shared.findUnit(node, n)?.objects.filter(({ kind }) => side.includesKind(kind)) ?? [];
         missing.push(...objects.filter((each) => !deliveredObjects.has(each)).map(({ key }) => key));
       }
     }
     if (missing.length > 0)
-      wrong(
+      reportWrongCursor(
         `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${summarizeKeys(missing)}`,
       );
   }

@@ -27,7 +27,7 @@ export const FailoverPlan = z.strictObject({
   promote: z.array(Command),
   /** Components to start, in this order. */
   start: z.array(Command),
-  /** Members that are not compared, for each source that moves. */
+  /** For each source that fails over: its members outside the config, whose positions cannot be checked. */
   outside: NetworkPlan.shape.outside,
   /** What must pass before commands are submitted again. */
   waits: NetworkPlan.shape.waits.optional(),

@@ -22,7 +22,7 @@ export interface StandbyState {
   readonly hasUntil?: number | undefined;
 }
 
-/** Why nothing writes to the old server of a component. */
+/** The evidence that nothing writes to a component's old server. */
 export type Gone =
   | { readonly kind: 'stopped' }
   /** The server responds, and no client is connected. */

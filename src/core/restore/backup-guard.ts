@@ -25,7 +25,7 @@ interface ImpliedMove {
   readonly since: string;
 }
 
-/** `entries`: those of one node, oldest first. */
+/** Derives the restrictions on a node's backups from its restore log. `entries` are oldest first. */
 export function buildBackupGuard(entries: readonly RestoreEntry[]): BackupGuard {
   let unfinished: RestoreEntry | undefined;
   let moves: BackupGuard['moves'] = [];
@@ -84,7 +84,7 @@ export function listPossiblyReplacedSources(
   });
 }
 
-/** The move that has replaced this address of a component; undefined if none has, or a later one has come back to it. */
+/** Finds the move that replaced this address of a component. Undefined if none did, or a later move reuses it. */
 export function findReplacement(
   { moves }: BackupGuard,
   component: string,

@@ -107,7 +107,7 @@ function listCandidateStates(
   return open;
 }
 
-/** One state for each part that is not left out. Undefined if there is no such choice. */
+/** Picks one conflict-free state for each included component by backtracking. Undefined if that is impossible. */
 function solve(
   candidates: CandidateStates,
   links: readonly Link[],
@@ -127,7 +127,7 @@ function solve(
 
 /**
  * Removes each state that fits with no state of another part, until nothing changes. Undefined if a part has none left.
- * Where the links form a tree, as around one sequencer, `solve` then needs no second try.
+ * Where the links form a tree, as around one sequencer, the search needs no backtracking.
  */
 function propagateConstraints(
   candidates: CandidateStates,
@@ -157,13 +157,13 @@ function propagateConstraints(
   return open;
 }
 
-/** The states that fit with at least one of `others`. */
+/** Keeps the states that are compatible with at least one of `others`. */
 function filterCompatibleStates(
   states: readonly number[],
   others: readonly number[],
   fits: (state: number, other: number) => boolean,
 ): number[] {
-  // Neighbouring states mostly fit with the same one, so each search begins where the last one ended.
+  // Adjacent states are usually compatible with the same other state, so each search starts at the last match.
   let last = 0;
   return states.filter((state) => {
     for (let tried = 0; tried < others.length; tried += 1) {

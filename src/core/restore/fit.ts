@@ -9,14 +9,14 @@ import {
 } from '../sets/positions.ts';
 import { type Branch, type BranchStart, buildTimeline, type EarlierRestore, type Timeline } from './timeline.ts';
 
-/** What a component can be after a restore. */
+/** What a restore does with a component: leave it as it is, restore it from a set, or recover it to a time. */
 export type Choice =
   | { readonly kind: 'stay' }
   | { readonly kind: 'set'; readonly set: string }
   /** Point-in-time recovery. On RDS, `set` supplies the instance settings; a self-hosted server needs none. */
   | { readonly kind: 'time'; readonly at: string; readonly set?: string };
 
-/** One state of a component: the one that it has now, the one in a set, or an earlier one by its log. */
+/** A candidate state of a component: its current one, the one in a set, or a point in time from its log. */
 export interface State {
   readonly choice: Choice;
   /** When the position was read (`at`), and when the capture ended (`until`). Epoch milliseconds. */
@@ -24,7 +24,7 @@ export interface State {
   readonly until?: number;
   /** Absent for a snapshot or a point in time, which can be read only after the restore. */
   readonly reading?: Reading | undefined;
-  /** Digest of its snapshot's reference. States in one snapshot are of one moment. */
+  /** Digest of the snapshot reference. States that share a snapshot were captured at the same moment. */
   readonly snapshot?: string | undefined;
   /** Why this state cannot be chosen, regardless of the other components. */
   readonly against?: string | undefined;
@@ -50,7 +50,7 @@ export interface Part {
 
 /** Two components that an invariant compares. Components and states are identified by index. */
 export interface Link {
-  /** Reads from `upper`, so it must not be ahead. */
+  /** Index of the reader, which must not be ahead of its source `upper`. */
   readonly lower: number;
   readonly upper: number;
   /** Why two states would fork the network. Undefined if they fit. */
@@ -211,7 +211,7 @@ function findForeignSourceConflict(
   return reader.reads === undefined && hasSource ? undefined : { kind: 'foreign', sources };
 }
 
-/** A reader below the `bound` of its source can still continue with another source that survives and has its events. */
+/** Reports a reader whose next events were pruned (it is below `bound`), unless another surviving source has them. */
 function findPruningConflict(
   lane: Lane,
   below: number,
@@ -240,7 +240,7 @@ interface Follower extends Side {
   readonly timeline: Timeline;
 }
 
-/** A reader keeps the events that a restore of its source has undone, also in later captures, until it goes back too. */
+/** Reports a reader that may still hold events undone by a restore of its source, as it was not rolled back too. */
 function findMissedRestore(
   reader: Follower,
   mine: State,
@@ -316,7 +316,7 @@ const buildPartTimeline = ({ states, restored = [] }: Part): Timeline =>
 
 function findTimeConflict(lower: State, upper: State, timeline: Timeline): StateConflict | undefined {
   if (lower.snapshot !== undefined && lower.snapshot === upper.snapshot) return undefined;
-  // A restore changes nothing between these two.
+  // If neither component is restored, the restore cannot make them inconsistent.
   if (lower.choice.kind === 'stay' && upper.choice.kind === 'stay') return undefined;
   if ([lower, upper].some(({ reading }) => reading?.status === 'unknown')) return { kind: 'unread' };
   const at = lower.until ?? lower.at;
@@ -345,7 +345,7 @@ function buildUpgradeLanes(lower: Side, upper: Side, { others, lineage }: Upgrad
   });
 }
 
-/** Whether the upper part had this scope before, and not any more in this state: it was upgraded in between. */
+/** Whether the source had this scope earlier but not in the given state, which means that it was upgraded. */
 function hasLeftScope({ upper }: Lane, { states }: Part, above: number): boolean {
   const at = states[above]?.at ?? 0;
   return (
@@ -398,7 +398,7 @@ const formatDistance = ({ by, unit }: { readonly by: bigint; readonly unit: Coun
 const UNCONFIRMED =
   'no later restore or `restore check` of the reader is recorded (if it has run well since, add --accept unproven)';
 
-/** Why one of two parts cannot have its state; `other`: the other part with its state. */
+/** Explains a conflict from the view of the component on `side`. `other` describes the other component's state. */
 export function describeStateConflict(conflict: StateConflict, side: 'lower' | 'upper', other: string): string {
   const isLower = side === 'lower';
   switch (conflict.kind) {

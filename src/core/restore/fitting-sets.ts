@@ -37,11 +37,11 @@ export interface SetComparison {
   listUsable(node: string): readonly string[];
   /** Describes each conflict between `set` and `others`, which are sets of other nodes. */
   findConflicts(set: string, others: readonly string[]): string[];
-  /** For each of `nodes` in turn, its newest set that fits with `fixed` and with those before it; else its newest. */
+  /** Picks for each node its newest set that is consistent with `fixed` and the earlier picks, or else its newest. */
   choose(nodes: readonly string[], fixed?: readonly string[]): string[];
 }
 
-/** `parts`: with the states of their sets, newest first. `isUsed`: whether a part would come back from that set. */
+/** Creates a `SetComparison`. States must be newest first. `isUsed`: whether a component is restored from a set. */
 export function compareSets(
   parts: readonly Part[],
   invariants: readonly Invariant[],

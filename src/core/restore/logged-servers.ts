@@ -6,8 +6,8 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
 ]);
 
 /**
- * Milliseconds that each server is restored later than the last readers. `serverOf`: the server of each component. `pairs`:
- * readers, each with a component that it reads from.
+ * Computes by how many milliseconds each server's restore point follows that of the most downstream readers.
+ * `serverOf` maps components to servers. `pairs` lists each reader with a component that it reads from.
  *
  * Databases of one server get the same time: their commits share one log, in which a reader's follow those that it
  * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.

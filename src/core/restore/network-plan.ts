@@ -56,7 +56,7 @@ export const NetworkPlan = z.strictObject({
   stop: z.array(Command),
   /** What a superuser must do before or after the restores; `component` is `<node>/<component>`. */
   foreseen: z.array(LeftOut.extend({ component: z.string(), when: z.enum(['before', 'after']) })).optional(),
-  /** Members that are not compared, for each source that goes back. */
+  /** For each source that is rolled back: its members outside the config, whose positions cannot be checked. */
   outside: z.array(OutsideMembers).optional(),
   /** Steps for PostgreSQL servers that are restored from archived WAL: see `ServerSteps`. */
   servers: z

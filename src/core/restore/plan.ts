@@ -144,7 +144,7 @@ export function findComponentRestorePoint(
   return target?.kind === 'rds' ? target.log?.to : undefined;
 }
 
-/** What a restore of this plan writes into its marks for one component. */
+/** Returns the fields that identify this plan and artifact in the `RestoreMark` of a restored database. */
 export function toPlannedRestore(plan: RestorePlan, { artifact }: RestorePlan['components'][number]): PlannedRestore {
   const mine = { manifest: plan.manifest, artifact: artifact.sha256 };
   return plan.id === undefined

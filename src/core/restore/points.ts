@@ -31,7 +31,7 @@ export interface LogWindow {
 /** Reads how far transaction logs reach. Undefined if RDS keeps none. Rejects with `RdsUnavailable` or `RdsRefused`. */
 export type ReadLogWindow = (source: LogSource) => Promise<LogWindow | undefined>;
 
-/** A component and its log. */
+/** A component with the time window that its transaction log covers. */
 export interface Logged {
   /** `<node>/<component>`. */
   readonly id: string;
@@ -40,10 +40,10 @@ export interface Logged {
   readonly window: LogWindow;
 }
 
-/** How far RDS is usually behind with its copies of the logs. */
+/** The usual delay before RDS has archived a transaction log. */
 export const LOG_BEHIND_SECONDS = 300;
 
-/** Seconds between the points of a reader and of what it reads from. Covers the time until a commit is visible. */
+/** A source is restored to this many seconds after its reader, to cover the time until a commit is visible. */
 export const APART_SECONDS = 60;
 
 export const LogMissing = defineError('LogMissing', 'usage', (component: string, why: string) => [
@@ -80,7 +80,7 @@ export const ClocksApart = defineError('ClocksApart', 'refused', (source: string
   `Correct the clocks. Their logs so far still differ: plan with --apart ${seconds + APART_SECONDS}.`,
 ]);
 
-/** Throws `ClocksApart` if a source would surely come back older than its reader. `pairs`: each reader with a source. */
+/** Throws `ClocksApart` if clock skew would restore a source to an older state than its reader. */
 export function assertClockSkewWithinMargin(
   clocks: ReadonlyMap<string, ClockRange>,
   pairs: readonly (readonly [string, string])[],
@@ -118,8 +118,8 @@ export interface Point {
 }
 
 /**
- * The point in time of each component, by its id. `at`: the time of the last readers, such as applications; `latest`: the
- * latest for which all logs are long enough. Throws `OutsideLog`.
+ * Chooses the restore point of each component, by id. `at` is the point of the most downstream readers, such as
+ * applications; `latest` means the latest time that all logs cover. Throws `OutsideLog`.
  */
 export function chooseRestorePoints<L extends Omit<Logged, 'role'>>(
   at: number | 'latest',
@@ -160,8 +160,8 @@ const intersect = (some: readonly Range[], others: readonly Range[]): Range[] =>
 const formatRange = ({ from, to }: Range): string => `from ${formatIsoSeconds(from)} to ${formatIsoSeconds(to)}`;
 
 /**
- * Adds its point in time to each part, before its sets. `notAfter`: nothing that moves may be newer. The restore takes the
- * database's settings from the newest good set before the point.
+ * Adds each component's restore point as a candidate state, preferred over its sets. Sets newer than `notAfter` are
+ * ruled out. The restore takes the database's settings from the newest usable set before the point.
  */
 export function addPointStates(
   parts: readonly Part[],

@@ -11,11 +11,11 @@ export const RestoreEntry = z.strictObject({
   node: NodeName,
   /** Node and number must be those in the key. */
   n: z.int().min(1),
-  /** `fits`: the databases were not restored, and `restore check` found that they fit with a source that was. */
+  /** `fits`: the databases were not restored, but `restore check` found them consistent with a restored source. */
   act: z.enum(['approved', 'restored', 'undone', 'fits', 'begun', 'ended', 'moved']),
   /** SHA-256 of the plan in canonical form. */
   plan: Sha256,
-  /** The restored set; `manifest` is the digest of its manifest. After a restore by the log or a failover: the newest, if any. */
+  /** The restored set and its manifest's digest. For a point-in-time restore or a failover: the newest set, if any. */
   set: z.string().optional(),
   manifest: Sha256.optional(),
   at: Instant,
@@ -28,7 +28,7 @@ export const RestoreEntry = z.strictObject({
   planned: Instant.optional(),
   /** With `moved`: where each component is from now on, and the addresses that must not be backed up in its name. */
   sources: z.array(z.strictObject({ component: z.string(), at: z.string(), replaces: z.array(z.string()) })).optional(),
-  /** What was put in place, or taken back. */
+  /** The databases that were restored, or whose restore was undone. */
   databases: z
     .array(
       z.strictObject({
@@ -57,7 +57,7 @@ export function describeRestoreEntry({ act, set, at, by, databases = [] }: Resto
   return `${from}, at ${at}, by ${by}: ${databases.map(({ database }) => database).join(', ')}`;
 }
 
-/** When a component was found to fit with a restored source. Milliseconds since 1970. */
+/** Lists when a component was found consistent with a restored source, in epoch milliseconds. */
 export const listFitTimes = (component: string, entries: readonly RestoreEntry[]): number[] =>
   entries
     .filter(({ act, databases = [] }) => act === 'fits' && databases.some((each) => each.component === component))

@@ -42,7 +42,7 @@ export interface ServerSteps {
 /** A custom setting that records the planned time. PostgreSQL ignores it, so it can outlive the recovery target. */
 export const RESTORED_TO = 'ledgerhold.restored_to';
 
-/** A standby inherits these with its base backup, and then promotes itself at the first commit. */
+/** PostgreSQL's recovery target settings. A standby that inherits one promotes itself at the first commit. */
 export const RECOVERY_TARGETS = ['', '_time', '_lsn', '_xid', '_name'].map((kind) => `recovery_target${kind}`);
 
 /** Formats `psql` arguments that reset the recovery settings which a pgBackRest restore wrote. */

@@ -25,7 +25,7 @@ export interface Branch {
 export interface Timeline {
   /** Finds where the states at two times diverge. Undefined if the later one has all events of the earlier one. */
   findDivergence(one: number, other: number): Branch | undefined;
-  /** Like `parting`, but for the entire branch that was current at time `one`, including its later events. */
+  /** Like `findDivergence`, but for the entire branch that was current at time `one`, including its later events. */
   findBranchExit(one: number, other: number): Branch | undefined;
   /** Returns the index of the branch that was current at a time. */
   getBranchIndex(time: number): number;

@@ -12,7 +12,7 @@ export const Followed = z.strictObject({
 });
 export type Followed = z.infer<typeof Followed>;
 
-/** Notes for the receipt. A manifest's facts have the same, with the component's name. */
+/** Builds the receipt notes that record the followed chain manifest. The set's manifest copies them as facts. */
 export const buildFollowedNotes = ({ chain, seq, manifest, block, hash }: Followed): Record<string, string> => ({
   'after-chain': chain,
   'after-seq': String(seq),

@@ -11,7 +11,7 @@ export type Reason = z.infer<typeof Reason>;
 /** A key's fingerprint: SHA-256 of its SubjectPublicKeyInfo in DER. */
 export const Fingerprint = Sha256;
 
-/** What the manifests of sets and of histories have in common. */
+/** Fields that set manifests and chain manifests have in common. */
 export const manifestFields = {
   network: NetworkName,
   node: NodeName,

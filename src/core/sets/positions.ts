@@ -112,11 +112,11 @@ export function scopeInvariantsToComponents(
   invariants: readonly Invariant[],
 ): readonly Invariant[] {
   if (components.every(({ reads }) => reads === undefined)) return invariants;
-  const named = (role: string) => components.filter((each) => each.role === role);
+  const listByRole = (role: string) => components.filter((each) => each.role === role);
   return invariants.map((invariant) => {
     if (invariant.withinNode !== true) return invariant;
-    const between = named(invariant.lower.role).flatMap(({ component, reads }) =>
-      named(invariant.upper.role)
+    const between = listByRole(invariant.lower.role).flatMap(({ component, reads }) =>
+      listByRole(invariant.upper.role)
         .filter((upper) => reads === undefined || reads === upper.component)
         .map((upper) => [component, upper.component] as const),
     );
@@ -135,7 +135,7 @@ export const Comparison = z.strictObject({
 });
 export type Comparison = z.infer<typeof Comparison>;
 
-/** Violated outranks unknown, unknown outranks proven. */
+/** The result of checking a set's positions. `violated` takes precedence over `unknown`, and that over `proven`. */
 export const Verdict = z.discriminatedUnion('status', [
   z.strictObject({ status: z.literal('proven'), comparisons: z.array(Comparison) }),
   z.strictObject({
@@ -232,7 +232,7 @@ function omitForeignPairs(invariant: Invariant, readings: readonly ComponentRead
   return { ...invariant, between: own.map(([reader, source]) => [reader.component, source.component] as const) };
 }
 
-/** Readers that name their source, and are paired only with other ones. */
+/** Reports each reader whose database names a source that is none of the components it is compared with. */
 function describeForeignReaders(invariants: readonly Invariant[], readings: readonly ComponentReading[]): string[] {
   return invariants.flatMap((invariant) =>
     [...Map.groupBy(listComparedPairs(invariant, readings), ([reader]) => reader)].flatMap(([reader, paired]) => {
@@ -289,10 +289,10 @@ const createComparator =
 const describeFork =
   (invariant: Invariant) =>
   ({ lower, upper, unit, scope, difference }: Comparison): string => {
-    const side = (of: typeof lower) => `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
+    const formatSide = (of: typeof lower) => `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
     const by = unit === 'microseconds' ? formatMicrosAsSeconds(BigInt(difference)) : difference;
     const where = scope === undefined ? '' : ` on ${scope}`;
-    return `${side(lower)} is ${by} ahead of ${side(upper)}${where}: ${invariant.broken}`;
+    return `${formatSide(lower)} is ${by} ahead of ${formatSide(upper)}${where}: ${invariant.broken}`;
   };
 
 const formatCounterValue = (value: string, unit: string): string =>
@@ -347,7 +347,7 @@ function describeUncomparedComponents(
   { laws: invariants, readings }: Evidence,
   comparisons: readonly Comparison[],
 ): string[] {
-  // Components without a reading are reported by `unread`.
+  // Components without a reading are reported by `describeUnreadComponents`.
   const known = readings.filter(({ reading }) => reading?.status === 'known');
   // A component may share a scope with a snapshot instead of a dump. The capture order then guarantees the invariant.
   const isPairedWithSnapshot = (each: ComponentReading, by: readonly Invariant[]) =>

@@ -12,7 +12,7 @@ export type SlotDecision =
 /**
  * Decides who may work on a slot. If its manifest exists, the slot is done. If a lease is valid, another run is working
  * on it. Otherwise this run takes it with the next fence: files of an earlier attempt stay apart and are never cited.
- * `holderGone` returns true only if the holder's process has certainly ended.
+ * `isHolderGone` returns true only if the holder's process has certainly ended.
  */
 export function decideSlot(
   sealed: boolean,

@@ -66,7 +66,7 @@ export interface VolumeSnapshotContext {
   readonly onBegun: (snapshot: PendingSnapshot) => void;
 }
 
-/** The note of a capture that names its snapshot of a volume. The seal signs it. */
+/** The receipt note that names a capture's volume snapshot. It is covered by the manifest's signature. */
 export const VOLUME_FACT = 'volumeSnapshot';
 /** The note that names the volume's claim in Kubernetes. */
 export const CLAIM_FACT = 'volumeClaim';

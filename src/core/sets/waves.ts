@@ -66,7 +66,7 @@ export function sortIntoWaves<Name extends string>(
 
 /** The snapshot that a component shares with others on its instance. */
 export interface SharedSnapshot<Name extends string> {
-  /** The first component on the instance. The snapshot is taken at its turn, and has its name. */
+  /** The first component on the instance. Its capture takes the snapshot, which is named after it. */
   readonly owner: Name;
   /** Predecessors on other instances that have not ended by then. With any of them, the snapshot breaks the order. */
   readonly missed: readonly Name[];
@@ -79,11 +79,11 @@ export interface SharedSnapshot<Name extends string> {
  */
 export function findSharedSnapshot<Name extends string>(
   component: Name,
-  { waves: sortIntoWaves, predecessors }: Pick<WavePlan<Name>, 'waves' | 'predecessors'>,
+  { waves, predecessors }: Pick<WavePlan<Name>, 'waves' | 'predecessors'>,
   instances: ReadonlyMap<Name, string>,
 ): SharedSnapshot<Name> {
   const isShared = (other: Name) => instances.has(other) && instances.get(other) === instances.get(component);
-  const owner = sortIntoWaves.flat().find(isShared) ?? component;
+  const owner = waves.flat().find(isShared) ?? component;
   const missed = predecessors[component].filter((each) => !isShared(each) && !predecessors[owner].includes(each));
   return { owner, missed };
 }

@@ -53,7 +53,7 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
     .filter(({ instance, cluster }) => instance + cluster > 0);
 
 /**
- * The retention of a network that is deployed without one: the most sets that raise no alarm for AWS's own quota.
+ * Chooses the default retention: the most generous one that stays below the alarm threshold of AWS's default quota.
  * Undefined if there are no snapshots. Then all sets are kept.
  */
 export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Keep | undefined {

@@ -4,9 +4,9 @@ import type { SnapshotKind } from './snapshots.ts';
 /** A snapshot that we made: its tags name the attempt, and its name follows from them. */
 export interface ManagedSnapshot {
   readonly kind: SnapshotKind;
-  /** See `snapshotId`. */
+  /** See `buildSnapshotId`. */
   readonly id: string;
-  /** Its name in RDS, if that is not `id`. See `snapshotName`. */
+  /** Its name in RDS, if that is not `id`. See `buildSnapshotName`. */
   readonly name?: string;
   /** The status from RDS, such as `available`. */
   readonly status: string;

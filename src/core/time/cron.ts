@@ -18,8 +18,8 @@ const MIDNIGHT = { minute: '0', hour: '0' } as const;
 const WEEK_SECONDS = 7 * DAY_SECONDS;
 
 /**
- * Converts `schedule(everySeconds, …)` to cron. On days of 24 hours, both give the same times. When clocks change, they
- * differ until the next midnight: cron follows the clocks, `schedule` the elapsed time. Throws `NotACron`.
+ * Converts a `createSchedule` interval to cron. On days of 24 hours, both give the same times. When clocks change, they
+ * differ until the next midnight: cron follows the wall clock, a `Schedule` the elapsed time. Throws `NotACron`.
  */
 export function toCron(everySeconds: number): Cron {
   if (everySeconds === WEEK_SECONDS) return { ...MIDNIGHT, day: '?', weekDay: 'MON' };

@@ -34,7 +34,7 @@ export class SealedFiles {
   verify(item: Deliverable): Promise<string> {
     const known = this.#verifications.get(item.key);
     if (known !== undefined) return known;
-    const verification = this.#hash(item);
+    const verification = this.#verifyDigest(item);
     this.#verifications.set(item.key, verification);
     const [oldest] = this.#verifications.keys();
     if (this.#verifications.size > MAX_CACHED_VERIFICATIONS && oldest !== undefined) this.#verifications.delete(oldest);
@@ -50,7 +50,7 @@ export class SealedFiles {
       throw createChangedObjectError(item);
   }
 
-  async #hash({ key, sha256 }: Deliverable): Promise<string> {
+  async #verifyDigest({ key, sha256 }: Deliverable): Promise<string> {
     const { file, stats } = await openObject(this.#tree, key);
     try {
       const hash = createHash('sha256');

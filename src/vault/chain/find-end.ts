@@ -58,7 +58,7 @@ export async function findEnd(
 export const RECONNECT =
   'Check the peers and the log of that node, or name another one in the config: docs/runbooks/consensus-stalled.md.';
 
-/** Waiting helps only if the network still has the history's last block. Undefined if the monitor has it by now. */
+/** Builds the `NodeBehind` error whose remedy suits the validators' state. Undefined if the monitor has caught up. */
 async function explainNodeBehind(
   vault: Vault,
   records: readonly ChainRecord[],

@@ -74,7 +74,7 @@ export async function readCitedRecord(vault: Vault, key: string, sha256: string)
   );
 }
 
-/** Undefined if this attempt has not agreed on an end yet. */
+/** Reads the end block that an attempt agreed on. Undefined if it has not agreed on one yet. */
 export const readAgreement = (
   vault: Vault,
   attempt: { readonly node: string; readonly slot: string; readonly fence: number },

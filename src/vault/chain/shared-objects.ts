@@ -2,7 +2,7 @@ import type { ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { DeliverableIndex, DeliverableObject, ManifestUnit } from '../../core/members/verify-receipts.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 as digestOf } from '../../io/digest.ts';
+import { sha256 as computeSha256 } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getChainFileKey, getSignatureKey } from '../layout.ts';
 
@@ -48,7 +48,8 @@ export async function listSharedObjects(vault: Vault, units: readonly ManifestUn
   for await (const { key } of vault.list('keys/')) keys.push(key);
   for (const key of keys) {
     const bytes = await vault.get(key);
-    if (bytes !== undefined) objects.set(key, { key, sha256: digestOf(bytes), size: bytes.length, kind: 'document' });
+    if (bytes !== undefined)
+      objects.set(key, { key, sha256: computeSha256(bytes), size: bytes.length, kind: 'document' });
   }
   return { objects, findUnit: (node, seq) => byNumber.get(`${node}/${seq}`) };
 }

@@ -8,7 +8,7 @@ export function verifyRecordAgainstBlocks(
   { node, file, start, end, transactions }: ChainRecord,
   blocks: VerifiedRange,
 ): Finding[] {
-  const compared: readonly (readonly [what: string, said: string | number, is: string | number])[] = [
+  const compared: readonly (readonly [what: string, recorded: string | number, actual: string | number])[] = [
     [`hash of block ${start.number}`, start.hash, blocks.start.hash],
     [`parent of block ${start.number}`, start.parentHash, blocks.start.parentHash],
     [`parent of block ${end.number}`, end.parentHash, blocks.end.parentHash],

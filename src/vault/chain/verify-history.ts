@@ -106,7 +106,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     if (manifest === undefined) continue;
     const { value, sha256 } = manifest;
     signers.add(value.signer);
-    const applied = applyManifestRecords(context, value, records, { held: knownRecords, line: canonical });
+    const applied = applyManifestRecords(context, value, records, { knownRecords, canonical });
     findings.push(...applied.findings, ...agreement.findings);
     for (const { record } of records) {
       if (record) findings.push(...verifyRecordEvidence(record.key, record.value, agreement.agreement));
@@ -165,7 +165,7 @@ function applyManifestRecords(
   { node, network }: VerifyContext,
   value: ChainManifest,
   records: readonly ReadRecord[],
-  { held: knownRecords, line: canonical }: { readonly held: Map<string, RecordEntry>; readonly line: RecordEntry[] },
+  { knownRecords, canonical }: { readonly knownRecords: Map<string, RecordEntry>; readonly canonical: RecordEntry[] },
 ): { readonly findings: readonly Finding[]; readonly changedFrom: number } {
   const findings: Finding[] = [];
   let changedFrom = canonical.length;

@@ -40,7 +40,7 @@ interface CopySnapshotsResult {
   readonly faults: readonly SnapshotNotCopied[];
 }
 
-/** RDS runs 5 cross-Region copies of clusters for an account at once (20 of instances). One is left for others. */
+/** RDS allows an account 5 concurrent cross-Region cluster copies (20 for instances). One is left for other users. */
 const COPY_CONCURRENCY = 4;
 
 /** For RDS requests that take less than a minute. */

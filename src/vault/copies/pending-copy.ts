@@ -28,7 +28,7 @@ export interface PendingCopy {
   readonly order: CopyOrder;
 }
 
-/** Undefined if the copy exists, or the set has expired. */
+/** Loads what is needed to copy a snapshot. Undefined if the copy exists, or the set has expired. */
 export async function readPendingCopy(
   missing: UncopiedSnapshot,
   { vault, second }: { readonly vault: Vault; readonly second: Vault },

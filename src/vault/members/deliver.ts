@@ -108,7 +108,7 @@ async function buildSkippedResult({ vault }: DeliverPorts, member: Member): Prom
   return { member: member.member, outcome, objects: 0, totals, ...(member.fault && { fault: member.fault }) };
 }
 
-/** Stores what the member lacks. Starts again if the member has changed whether it takes chain files. */
+/** Sends the objects that the member is missing. Restarts if the member switches chain files on or off. */
 async function sendMissingObjects(
   ports: DeliverPorts,
   member: Member,
@@ -157,7 +157,7 @@ async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Me
   return now?.since === member.since ? now : member;
 }
 
-/** Whether the member has everything that it takes now. */
+/** Whether the member has received everything that it currently subscribes to. */
 async function isMemberUpToDate(ports: DeliverPorts, share: MemberShare): Promise<boolean> {
   const { vault } = ports;
   const member = await reloadMember(ports, share.member);

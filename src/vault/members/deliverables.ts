@@ -71,7 +71,7 @@ export async function* readDeliveryUnits(
       const unit = await ahead.shift();
       if (unit === undefined) {
         if (await isEndOfHistory(vault, node, seq)) return;
-        // It was sealed after we asked for it, and so may be the next ones.
+        // This manifest was sealed after it was read, so the prefetched results for later ones may be stale too.
         ahead.length = 0;
         continue;
       }

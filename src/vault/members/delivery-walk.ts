@@ -162,7 +162,7 @@ async function deliverChain(walking: Walk, node: string): Promise<void> {
   const failures: unknown[] = [];
   const closeFirst = async (): Promise<void> => {
     const first = inFlight.shift();
-    // `close` does not seal a unit after one that failed.
+    // `MemberShare.closeUnit` does not seal a unit after one that failed.
     if (first !== undefined) await closeUnit(walking, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
@@ -188,7 +188,7 @@ async function deliverChain(walking: Walk, node: string): Promise<void> {
   if (failures.length > 0) throw failures[0];
 }
 
-/** Seals a unit at the member after its other objects were sent. */
+/** Waits until a unit's other objects are sent, then queues its manifest and signature. */
 async function closeUnit({ signal, share }: Walk, unit: DeliveryUnit, sent: Promise<boolean>): Promise<void> {
   const isComplete = await sent;
   signal.throwIfAborted();
@@ -205,7 +205,7 @@ async function sendTrustItems({ vault, share, trusted }: Walk): Promise<void> {
   }
 }
 
-/** Sends a unit without its seals. Resolves to false if it was not sent completely. */
+/** Sends a unit except for its manifest and signature. Resolves to false if it was not sent completely. */
 async function sendUnit({ share, isFull }: Walk, unit: DeliveryUnit, limit: LimitFunction): Promise<boolean> {
   share.beginUnit(unit);
   const items = unit.items.filter(({ kind }) => kind !== 'seal');

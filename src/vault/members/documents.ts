@@ -92,7 +92,7 @@ export async function readSignedDocument<T extends MemberDocument>(
   return { ...document, signature };
 }
 
-/** Like `readSigned`, but also rejects with `NotADocument` if the document is missing. */
+/** Like `readSignedDocument`, but also rejects with `NotADocument` if the document is missing. */
 export async function requireSignedDocument<T extends MemberDocument>(
   vault: Vault,
   kind: DocumentKind<T>,
@@ -105,7 +105,7 @@ export async function requireSignedDocument<T extends MemberDocument>(
   return found;
 }
 
-/** Documents after number `after`, oldest first. Checks each like `readSigned`. Rejects with `NotADocument`. */
+/** Documents after number `after`, oldest first. Checks each like `readSignedDocument`. Rejects with `NotADocument`. */
 export async function* readSignedDocuments<T extends MemberDocument>(
   vault: Vault,
   kind: DocumentKind<T>,

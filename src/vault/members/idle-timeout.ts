@@ -39,7 +39,7 @@ interface Call {
  */
 export function withIdleTimeout(destination: Destination, state: IdleTimeoutState): Destination {
   const { url } = destination;
-  const { call, taken: trackUpload } = createIdleGuard(url, state);
+  const { call, trackUpload } = createIdleGuard(url, state);
   return {
     url,
     put: (item, body, signal) =>
@@ -107,7 +107,7 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
       pending.waitingSince = timer.now();
     }
   }
-  return { call, taken: trackUpload };
+  return { call, trackUpload };
 }
 
 /** Passes the bytes through, with a separate idle timeout for each chunk. */

@@ -40,7 +40,7 @@ export interface SharePorts extends ReceiptPorts {
   readonly onObject?: (member: string, item: Deliverable) => void;
 }
 
-/** One member's part of the histories during a delivery: what it has, what is added, and how the delivery ends. */
+/** The state of one delivery to one member: what the member has, what was added, and why the delivery stopped. */
 export class MemberShare {
   readonly member: Member;
   /** Objects stored in this delivery. */
@@ -53,12 +53,12 @@ export class MemberShare {
   readonly #destination: Destination;
   readonly #stop = new AbortController();
   readonly #signal: AbortSignal;
-  readonly #held: Set<string>;
+  readonly #presentKeys: Set<string>;
   #state: DeliveredState;
   #delivered: Delivered[] = [];
   #cursors: Record<string, Cursor>;
-  #moved = false;
-  #looked: number;
+  #hasUnrecordedCursors = false;
+  #registryPolledAt: number;
   /** The member's newest version in the registry. Chains that it has added since wait for the next delivery. */
   #newest: Member | undefined;
   #failure: { readonly error: unknown } | undefined;
@@ -80,9 +80,9 @@ export class MemberShare {
     this.count = count;
     this.#destination = of.destination;
     this.#state = of.state;
-    this.#held = new Set(of.state.held.keys());
+    this.#presentKeys = new Set(of.state.held.keys());
     this.#cursors = { ...of.state.cursors };
-    this.#looked = of.asOf.getTime();
+    this.#registryPolledAt = of.asOf.getTime();
     this.#signal = AbortSignal.any([ports.signal, this.#stop.signal]);
   }
 
@@ -108,13 +108,13 @@ export class MemberShare {
   }
 
   isMissing({ key, kind }: Deliverable): boolean {
-    return !this.#held.has(key) && (kind !== 'file' || wantsChainFiles(this.member));
+    return !this.#presentKeys.has(key) && (kind !== 'file' || wantsChainFiles(this.member));
   }
 
-  /** If the member has the manifest already, only chain files can be missing. */
+  /** Marks a unit's documents as present if the member already has its manifest: only chain files can be missing. */
   beginUnit({ node, cursor, items }: DeliveryUnit): void {
     if (cursor.seq > (this.#cursors[node]?.seq ?? 0)) return;
-    for (const { key, kind } of items) if (kind !== 'file') this.#held.add(key);
+    for (const { key, kind } of items) if (kind !== 'file') this.#presentKeys.add(key);
   }
 
   /** Stops the delivery. The first reason counts. Interrupted writes leave nothing visible. */
@@ -177,20 +177,20 @@ export class MemberShare {
    */
   async put(item: Deliverable): Promise<Stored | undefined> {
     if (!this.isActive || !this.isMissing(item)) return undefined;
-    await this.#lookAgain();
+    await this.#pollRegistry();
     const { key, size, sha256, kind, manifest } = item;
     const [folder, node = ''] = key.split('/');
     if (!this.isActive || (folder === 'chain' && !this.isSubscribed(node))) return undefined;
     let vaultFailure: { readonly error: unknown } | undefined;
     const openBody = () =>
-      this.#bytes(item, (error) => {
+      this.#readVerifiedBytes(item, (error) => {
         vaultFailure = { error };
       });
     try {
       const stored = await this.#destination.put(item, openBody, this.#signal);
       const at = toInstant(this.#ports.clock.now());
       this.#delivered.push({ key, size, sha256, kind, manifest, at, ...stored });
-      this.#held.add(key);
+      this.#presentKeys.add(key);
       this.count += 1;
       this.#ports.onObject?.(this.member.member, item);
       return stored;
@@ -204,7 +204,7 @@ export class MemberShare {
   }
 
   /** The bytes of an object. Fails with `HistoryDamaged` if they have changed since they were sealed. */
-  async *#bytes(item: Deliverable, onError: (error: unknown) => void): AsyncGenerator<Uint8Array> {
+  async *#readVerifiedBytes(item: Deliverable, onError: (error: unknown) => void): AsyncGenerator<Uint8Array> {
     // These bytes were checked when they were read.
     if (item.bytes !== undefined) return yield item.bytes;
     const hash = createHash('sha256');
@@ -222,7 +222,7 @@ export class MemberShare {
     }
   }
 
-  /** Stores the seals of a unit if the member has everything else of it. Does not wait: see `closed`. */
+  /** Queues the upload of a unit's manifest and signature, if all its other objects have arrived. See `closed`. */
   closeUnit({ node, cursor, items }: DeliveryUnit): void {
     const seal = async (): Promise<void> => {
       const hasMissingItems = (isSeal: boolean) =>
@@ -232,16 +232,16 @@ export class MemberShare {
       if (!this.isActive || hasMissingItems(true)) return;
       const moved = wantsChainFiles(this.member) ? cursor : { ...cursor, files: null };
       this.#cursors[node] = mergeChainCursors(this.#cursors[node], moved);
-      this.#moved = true;
-      if (this.#delivered.length >= MAX_OBJECTS_PER_RECEIPT / 2) await this.#receipt();
+      this.#hasUnrecordedCursors = true;
+      if (this.#delivered.length >= MAX_OBJECTS_PER_RECEIPT / 2) await this.#flushReceipts();
     };
     this.closed = this.closed.then(seal).catch((error: unknown) => this.stop(error));
   }
 
-  async #lookAgain(): Promise<void> {
+  async #pollRegistry(): Promise<void> {
     const { vault, clock } = this.#ports;
-    if (clock.now().getTime() < this.#looked + REGISTRY_POLL_MS) return;
-    this.#looked = clock.now().getTime();
+    if (clock.now().getTime() < this.#registryPolledAt + REGISTRY_POLL_MS) return;
+    this.#registryPolledAt = clock.now().getTime();
     try {
       const now = (await readMember(vault, this.member.member))?.value;
       const isTarget = now?.environmentBackupTarget === true && now.state !== 'suspended';
@@ -253,20 +253,20 @@ export class MemberShare {
     }
   }
 
-  /** Waits for the last seals and writes the receipts. Never rejects. */
+  /** Waits for the queued manifests and writes the receipts. Never rejects. */
   async end(): Promise<void> {
     await this.closed;
-    await this.#receipt();
+    await this.#flushReceipts();
   }
 
   /** A receipt has a limited number of objects. If a unit needs several receipts, the last one moves the cursor. */
-  async #receipt(): Promise<void> {
+  async #flushReceipts(): Promise<void> {
     try {
-      while (this.#failure === undefined && (this.#delivered.length > 0 || this.#moved)) {
+      while (this.#failure === undefined && (this.#delivered.length > 0 || this.#hasUnrecordedCursors)) {
         const delivered = this.#delivered.slice(0, MAX_OBJECTS_PER_RECEIPT);
         this.#delivered = this.#delivered.slice(delivered.length);
         const cursors = this.#delivered.length === 0 ? { ...this.#cursors } : this.#state.cursors;
-        if (this.#delivered.length === 0) this.#moved = false;
+        if (this.#delivered.length === 0) this.#hasUnrecordedCursors = false;
         const batch = { url: this.#destination.url, delivered, cursors };
         this.#state = await appendReceipt(this.#ports, this.member, this.#state, batch);
       }

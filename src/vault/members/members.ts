@@ -88,8 +88,8 @@ export interface RegistryPorts {
 }
 
 /**
- * Applies an act to a member and writes the new version. Concurrent acts build on each other. Resolves to the newest
- * version, even if the act changed nothing. Rejects with `MemberActRefused`.
+ * Applies an action to a member and writes the new version. Concurrent actions build on each other. Resolves to the
+ * newest version, even if the action changed nothing. Rejects with `MemberActRefused`.
  */
 export async function updateMember(ports: RegistryPorts, id: string, act: MemberAction): Promise<Document<Member>> {
   const { vault, clock, network, by, permit } = ports;
@@ -185,7 +185,7 @@ export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id:
 const createRateLimitError = (what: string): TooManyActs =>
   new TooManyActs(what, 'Find out what repeats this. You can try again a day later.');
 
-/** Whether an act changed nothing. Such a version is not written. */
+/** Whether an action changed nothing. Such a version is not written. */
 function isUnchanged(before: Member, after: Omit<Member, 'self'>): boolean {
   const { format, network, member, n, previous, at, by, what, self: _, ...state } = before;
   const same = { ...state, format, network, member, n, previous, at, by, what };

@@ -16,7 +16,7 @@ export async function findNewerCopy(vault: Vault, share: MemberShare, node: stri
   const newest = await readNewestManifest(share, node);
   if (newest === undefined) return undefined;
   const { key, bytes } = newest;
-  // Read after the member's, which another delivery may have stored just now.
+  // Read our manifest after the member's, because a concurrent delivery may have stored that one just now.
   const ours = await vault.get(key);
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
   const signer = parseSigner(key, bytes);

@@ -16,7 +16,7 @@ export interface ReadBacks {
   readonly newest: ReadBack | undefined;
 }
 
-/** Rejects with `NotADocument`. */
+/** Loads a member's newest read-back result. Rejects with `NotADocument`. */
 export async function loadReadBacks(vault: Vault, { member, since }: Member): Promise<ReadBacks> {
   const seq = await findNewestDocumentSeq(vault, PROOFS, member);
   if (seq === 0) return { head: undefined, newest: undefined };
@@ -29,7 +29,7 @@ export type Read = Pick<
   ReadBack,
   'destination' | 'at' | 'day' | 'receipts' | 'whole' | 'after' | 'objects' | 'bytes' | 'unread' | 'fault'
 > & {
-  /** Objects that were read for the first time, and that the receipts call `there`. */
+  /** Objects that existed before delivery (outcome `there`) and were verified for the first time. */
   readonly newlyProven: number;
 };
 

@@ -31,7 +31,7 @@ export interface ReadBounds {
 
 /** An object to read today, as the receipts describe it. */
 interface Due extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
-  /** Number of receipts that call it `there` and are newer than the last reading. */
+  /** Number of receipts since the last read-back that report the object as already present (outcome `there`). */
   unproven: number;
 }
 

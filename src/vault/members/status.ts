@@ -65,9 +65,9 @@ export async function readChainHeads(
 
 export async function readMemberStatus(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberStatus> {
   const summary = await readMemberSummary(vault, member, heads);
-  const { there, wholly } = countBlocks(summary.chains);
-  const rate = there < wholly ? await measureBlocksPerSecond(vault, member) : undefined;
-  return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((wholly - there) / rate) };
+  const { deliveredBlocks, totalBlocks } = countBlocks(summary.chains);
+  const rate = deliveredBlocks < totalBlocks ? await measureBlocksPerSecond(vault, member) : undefined;
+  return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((totalBlocks - deliveredBlocks) / rate) };
 }
 
 export type MemberSummary = Omit<MemberStatus, 'estimateSeconds'>;
@@ -82,21 +82,21 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
   const chains = await Promise.all(
     wanted.map(([node, newest]) => readChainLag(vault, node, newest, getMemberReach(cursors[node], member))),
   );
-  const { there, wholly } = countBlocks(chains);
+  const { deliveredBlocks, totalBlocks } = countBlocks(chains);
   return {
     member,
     totals,
     chains,
     readBack,
     lastReceiptAt: head?.value.since === member.since ? head.value.at : null,
-    progress: wholly === 0 ? null : Math.min(1, there / wholly),
+    progress: totalBlocks === 0 ? null : Math.min(1, deliveredBlocks / totalBlocks),
   };
 }
 
-/** Sums over all chains the blocks that the member has (`there`) and the blocks in the histories (`wholly`). */
+/** Sums over all chains the blocks that the member has, and the blocks that are backed up. */
 const countBlocks = (chains: readonly ChainLag[]) => ({
-  there: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
-  wholly: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),
+  deliveredBlocks: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
+  totalBlocks: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),
 });
 
 /** About ten small reads for each member: `npm run bench -- list-members` measures 10,000 of them. */

@@ -52,7 +52,7 @@ export async function verifyRegistry(
   return { versions, findings };
 }
 
-/** `before`: null if this is the first; undefined if the version before it cannot be read. */
+/** Verifies a version's checksum, link and destination. `before`: null for the first, undefined if unreadable. */
 function verifyVersion({ key, value }: Document<Member>, before: Document<Member> | null | undefined): Finding[] {
   const findings: Finding[] = [];
   if (computeSelfDigest(value) !== value.self)

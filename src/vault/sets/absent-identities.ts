@@ -28,7 +28,7 @@ interface Ports {
 type Order = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component' | 'prefix'>;
 
 /**
- * Captures that there are no identities, and why. The databases can then be sealed without them. May be repeated: the
+ * Records that the node's identities are absent, and why, so that the databases can be sealed. Idempotent: the
  * first result counts. `participant`: their owner, if known.
  */
 export async function captureAbsence(

@@ -2,7 +2,7 @@ import { type BackupGuard, buildBackupGuard } from '../../core/restore/backup-gu
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readRestoresNewestFirst } from '../restores.ts';
-import { readManifestsNewestFirst as newestSetsFirst } from './newest.ts';
+import { readManifestsNewestFirst } from './newest.ts';
 
 /** Reads a node's restore entries, oldest first. Leaves signatures to `verify`, because a run has no trusted key. */
 export async function readRestoreLog(vault: Vault, node: string): Promise<RestoreEntry[]> {
@@ -12,7 +12,7 @@ export async function readRestoreLog(vault: Vault, node: string): Promise<Restor
 export async function readBackupGuard(vault: Vault, node: string): Promise<BackupGuard> {
   const guard = buildBackupGuard(await readRestoreLog(vault, node));
   if (guard.implied.length === 0) return guard;
-  for await (const { value } of newestSetsFirst(vault, node)) {
+  for await (const { value } of readManifestsNewestFirst(vault, node)) {
     const doubted = guard.implied.filter(({ since }) => Date.parse(since) < Date.parse(value.sealedAt));
     return { ...guard, implied: guard.implied.filter((move) => !doubted.includes(move)), doubted };
   }

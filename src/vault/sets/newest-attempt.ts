@@ -17,7 +17,7 @@ export interface NewestAttempt {
 /** Slots of schedules are named by time (`toSlot`), so they sort by time. Names from people do not. */
 const SCHEDULED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
-/** Needs one listing and one read, however many older slots there are. */
+/** Finds the newest attempt at slot `due` or later, with one listing and one read. */
 export async function findNewestAttempt(vault: Vault, node: string, due: string): Promise<NewestAttempt> {
   const findings: Finding[] = [];
   let newest: string | undefined;

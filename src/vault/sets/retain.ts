@@ -191,7 +191,7 @@ export async function applyRetention(
 }
 
 /**
- * A drill or a restore may have put a hold on the set since the plan was made. A set with a tombstone is gone already.
+ * Checks for a hold that a drill or restore placed since the plan was made. Holds on expired sets are ignored.
  */
 async function isHeldNow({ stored }: Expiring, { vault, clock }: ExpirePorts): Promise<boolean> {
   const { node, seq } = stored.manifest.value;
@@ -266,7 +266,7 @@ const isSnapshotExpected = (stored: StoredSet, key: string, { snapshots, volumes
   return snapshots !== undefined && isReference({ key });
 };
 
-/** Manifest and capture say how the snapshots are named, so no artifact needs to be read. */
+/** Matches a set with its snapshots. Their names follow from the manifest, so no artifact is read. */
 function attachSnapshots(
   stored: StoredSet,
   found: readonly ManagedSnapshot[],

@@ -73,8 +73,8 @@ export async function verifySet(
 }
 
 /**
- * A component without a reading may cite another one's snapshot only if both have one source, and that snapshot began after
- * all of the component's predecessors elsewhere.
+ * Verifies that a component without a reading cites another one's snapshot only if both have the same source, and
+ * the snapshot began after all of the component's predecessors on other sources had ended.
  */
 function verifySharedSnapshots(plan: WavePlan, receipts: Receipts): Finding[] {
   const sources = new Map([...receipts].flatMap(([name, { start }]) => (start ? [[name, start.value.source.at]] : [])));

@@ -41,7 +41,7 @@ export async function buildMemberCheckpoints(
   const reached = await mapConcurrent(members, async ({ member, status, head, proofs }): Promise<KnownMember[]> => {
     if (status !== 'proven' || head === null) return [];
     const { value } = await requireSignedDocument(vault, RECEIPTS, member, head.seq);
-    // No object is listed twice, so the number is enough.
+    // No object is listed twice, so comparing the counts shows whether the member has objects beyond its cursors.
     const isAhead = buildReceiptContext(value, shared, units).deliveredObjects.size !== value.totals.objects;
     const last = proofs === 0 ? null : await requireSignedDocument(vault, PROOFS, member, proofs);
     const newest = last && { seq: last.value.seq, sha256: last.sha256 };
@@ -97,7 +97,14 @@ async function verifyMemberSinceCheckpoint(
   let newest: SignedDocument<DeliveryReceipt> | undefined;
   let state: ReceiptContext = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
   let { isAhead } = known;
-  for await (const receipt of since(context, RECEIPTS, member, known.receipts, receipts, findings)) {
+  for await (const receipt of readDocumentsSinceCheckpoint(
+    context,
+    RECEIPTS,
+    member,
+    known.receipts,
+    receipts,
+    findings,
+  )) {
     const { key, value } = receipt;
     signers.add(value.signer);
     if (newest === undefined) state = buildReceiptContext(value, shared, units);
@@ -116,7 +123,14 @@ async function verifyMemberSinceCheckpoint(
     newest = receipt;
   }
   let last: ReadBack | undefined;
-  for await (const { key, value } of since(context, PROOFS, member, known.proofs, proofs, findings)) {
+  for await (const { key, value } of readDocumentsSinceCheckpoint(
+    context,
+    PROOFS,
+    member,
+    known.proofs,
+    proofs,
+    findings,
+  )) {
     signers.add(value.signer);
     if (value.seq !== known.proofs?.seq) {
       findings.push(...verifyDestination(key, value, registry));
@@ -137,7 +151,7 @@ async function verifyMemberSinceCheckpoint(
 }
 
 /** The newest document of the checkpoint, and all later ones, each with a good signature by a trusted key. */
-async function* since<T extends MemberDocument & { readonly network: string }>(
+async function* readDocumentsSinceCheckpoint<T extends MemberDocument & { readonly network: string }>(
   { vault, network, trust }: VerifyContext,
   kind: DocumentKind<T>,
   member: string,

@@ -117,7 +117,7 @@ export async function verifyLeases(
   return found;
 }
 
-/** The manifest is older than the lease's `sealed`. If it is missing, it was removed, or not copied yet. */
+/** Reports a lease marked `sealed` without a manifest. Manifests are written first, so it was removed or not copied. */
 async function verifySealedLease(
   vault: Vault,
   key: string,

@@ -100,7 +100,7 @@ function verifyRecordLocation(
   ];
 }
 
-/** Not every record says who has signed it: any trusted key will do. */
+/** Verifies that any trusted key has signed the record, because not every record names its signer. */
 async function verifyAnyTrustedSigner(
   { vault, trust }: Options,
   record: { readonly key: string; readonly bytes: Uint8Array },

@@ -59,7 +59,7 @@ export interface VerifyOptions {
   readonly expectHead?: string;
   /** Reads only what came after this checkpoint. If the result is not `proven`, verify again without it. */
   readonly known?: Known<Checkpoint>;
-  /** The newest manifests of each log that `reached` leaves out. */
+  /** How many of each log's newest manifests are left out of `reached`, so that they are always verified again. */
   readonly alwaysProved?: number;
   readonly onBytes?: (count: number, about: string) => void;
   readonly signal?: AbortSignal;
@@ -109,7 +109,7 @@ interface Reached {
   readonly units: readonly ManifestUnit[];
 }
 
-/** What the steps of `verify` have found so far. */
+/** What the steps of `verifyVault` have found so far. */
 interface VerifyState {
   readonly network: NetworkName | undefined;
   readonly trust: Trust;
