@@ -126,7 +126,7 @@ async function countDeliveryCalls(
       clock,
       network: NETWORK,
       by: 'a benchmark',
-      destinationOf: createDestination,
+      openDestination: createDestination,
       signer: unprovenSigner,
     };
     const destination = { kind: 'bucket', region: clientOptions.region, account: OWNER } as const;

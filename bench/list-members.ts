@@ -76,7 +76,7 @@ async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }
     await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
   }
   const getDestination = ({ member }: Member) => stores.get(member) ?? new MemberStore(member);
-  const ports = { ...registry, destinationOf: getDestination, signer: unprovenSigner, signal: AbortSignal.any([]) };
+  const ports = { ...registry, openDestination: getDestination, signer: unprovenSigner, signal: AbortSignal.any([]) };
   const all = (await readMembers(vault)).members.map(({ value }) => value);
   await deliverOrThrow(ports, all);
   for (const member of all) await readBackMember(ports, member, { bytes: 1e9 });

@@ -60,7 +60,7 @@ export class MemberFolders {
     const files = new SealedFiles(fileURLToPath(vault.url));
     const createDestination = ({ member }: Member) =>
       createMock(member) ?? createFolderDestination(join(folder, member), NETWORK, member, { files });
-    this.#registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf: createDestination };
+    this.#registry = { vault, clock, network: NETWORK, by: 'a benchmark', openDestination: createDestination };
   }
 
   async join(): Promise<void> {

@@ -43,7 +43,7 @@ export async function run(): Promise<BenchResult> {
       const options = {
         vault: createFolderVault(folder),
         publicKeys: [publicKey],
-        protocolNamed: getProtocol,
+        lookupProtocol: getProtocol,
         depth: 'bytes',
       } as const;
       const report = await verifySinceCheckpoint({ ...options, newest: true }, checkpoints);
@@ -93,7 +93,7 @@ async function buildFilledVault(): Promise<{
   const { reached } = await verifyVault({
     vault,
     publicKeys: [publicKey],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     depth: 'structure',
   });
   const batches = Map.groupBy(reached.units, ({ seq }) => Math.ceil(seq / RUNS_PER_DELIVERY));

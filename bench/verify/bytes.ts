@@ -65,8 +65,8 @@ async function* generateRandomBlocks(): AsyncIterable<Uint8Array> {
 }
 
 async function assertVaultValid(vault: ReturnType<typeof createFolderVault>, publicKey: string): Promise<void> {
-  const protocolNamed = () => toyProtocol;
-  const { status } = await verifyVault({ vault, publicKeys: [publicKey], protocolNamed, depth: 'bytes' });
+  const lookupProtocol = () => toyProtocol;
+  const { status } = await verifyVault({ vault, publicKeys: [publicKey], lookupProtocol, depth: 'bytes' });
   if (status !== 'proven') throw new Error(`${status}, not proven`);
 }
 

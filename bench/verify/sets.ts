@@ -30,7 +30,7 @@ export async function run(): Promise<BenchResult> {
     const report = await verifyVault({
       vault: createFolderVault(folder),
       publicKeys: [world.keys.publicKey],
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       depth: 'structure',
     });
     const ours = (performance.now() - started) / 1000;

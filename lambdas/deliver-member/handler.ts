@@ -29,7 +29,7 @@ export const handler = serve(deliverMember, run, (env, journal) => {
     by: 'delivery',
     signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
     serves: ({ member, destination }) => isOnAws(destination) && !off.includes(member),
-    destinationOf: (member) => {
+    openDestination: (member) => {
       const destination = validateAwsDestination(member, members);
       if (!('bucket' in destination))
         return createRefusingDestination(`the destination of ${member.member}`, destination);

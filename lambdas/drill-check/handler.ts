@@ -14,7 +14,7 @@ export const handler = serve(drillCheck, run, (env) => {
   const rds = createRdsClient();
   return {
     ...createVaultPorts(env),
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
     copies: createSnapshotCopies(rds),
     // No retries: a second invocation would read everything again while the first is still running.

@@ -30,7 +30,7 @@ export interface DrillCheckPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly signer: Signer;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   readonly copies: Pick<SnapshotCopies, 'find'>;
   readonly reader: CopyReader;
   readonly place: DrillNetwork;
@@ -71,14 +71,14 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
 
 async function loadDrilledSet(
   { node, seq }: Input,
-  { vault, signer, protocolNamed }: DrillCheckPorts,
+  { vault, signer, lookupProtocol }: DrillCheckPorts,
 ): Promise<DrilledSet> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const trust = await loadTrustedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
   // No snapshot lookup is needed: the restore either found them all or failed and named the missing one.
-  const proof = { network, trust, protocolNamed, isSnapshotAvailable: async () => true };
+  const proof = { network, trust, lookupProtocol, isSnapshotAvailable: async () => true };
   return { manifest, ...(await readSetStatus(vault, node, seq, proof)) };
 }
 
@@ -93,7 +93,7 @@ async function runRestoreChecks(
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
   if (failure.Error !== '')
     return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
-  const protocol = ports.protocolNamed(set.manifest.value.protocol);
+  const protocol = ports.lookupProtocol(set.manifest.value.protocol);
   const targets = await loadDrillTargets(vault, node, seq, place);
   const read: CopyReading[] = [];
   if (targets.length > 0) {

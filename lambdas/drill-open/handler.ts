@@ -7,6 +7,6 @@ import { run } from './run.ts';
 
 export const handler = serve(drillOpen, run, (env) => ({
   ...createVaultPorts(env),
-  protocolNamed: getProtocol,
+  lookupProtocol: getProtocol,
   ...(env.ENVELOPE_KEY !== '' && { decrypt: createDrillDecryption() }),
 }));

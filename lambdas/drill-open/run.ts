@@ -17,7 +17,7 @@ import type { drillOpen } from './contract.ts';
 export interface DrillOpenPorts {
   readonly vault: Vault;
   readonly clock: Clock;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   /** Absent if this drill may not decrypt. */
   readonly decrypt?: ByteFilter;
 }
@@ -32,11 +32,11 @@ export async function run(
   { node, seq, component }: InputOf<typeof drillOpen>,
   ports: DrillOpenPorts,
 ): Promise<OutputOf<typeof drillOpen>> {
-  const { vault, clock, protocolNamed } = ports;
+  const { vault, clock, lookupProtocol } = ports;
   const began = clock.now().getTime();
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
-  const proof = await verifySet(vault, manifest, protocolNamed);
+  const proof = await verifySet(vault, manifest, lookupProtocol);
   const results: FileResult[] = [];
   for (const part of proof.artifacts.filter((each) => each.component === component)) {
     results.push(await checkFileWithDeadline(part, proof, ports, began));

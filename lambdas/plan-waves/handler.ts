@@ -3,4 +3,4 @@ import { serve } from '../serve.ts';
 import { planWaves } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(planWaves, run, () => ({ protocolNamed: getProtocolOrdering }));
+export const handler = serve(planWaves, run, () => ({ lookupProtocol: getProtocolOrdering }));

@@ -4,15 +4,15 @@ import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import type { planWaves } from './contract.ts';
 
 export interface PlanWavesPorts {
-  readonly protocolNamed: (name: string) => ProtocolOrdering;
+  readonly lookupProtocol: (name: string) => ProtocolOrdering;
 }
 
 export async function run(
   { run, fence }: InputOf<typeof planWaves>,
-  { protocolNamed }: PlanWavesPorts,
+  { lookupProtocol }: PlanWavesPorts,
 ): Promise<OutputOf<typeof planWaves>> {
   const { network, node, protocol, slot, pollSeconds } = run;
-  const planned = sortIntoWaves(run.components, protocolNamed(protocol));
+  const planned = sortIntoWaves(run.components, lookupProtocol(protocol));
   const roles = new Map(run.components.map(({ component, role }) => [component, role]));
   return {
     waves: planned.waves.map((wave) =>

@@ -15,5 +15,5 @@ export const handler = serve(retainNode, run, (env) => ({
   signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
   snapshots: createSnapshotJanitor(new RDSClient(), env.NETWORK),
   policy: RetainPolicy.parse(JSON.parse(env.RETENTION)),
-  protocolNamed: getProtocol,
+  lookupProtocol: getProtocol,
 }));

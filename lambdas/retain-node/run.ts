@@ -8,14 +8,14 @@ import type { RetainPolicy, retainNode } from './contract.ts';
 export interface RetainNodePorts extends ExpirePorts {
   readonly snapshots: SnapshotJanitor;
   readonly policy: RetainPolicy;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
 }
 
 export async function run(
   { node }: InputOf<typeof retainNode>,
   ports: RetainNodePorts,
 ): Promise<OutputOf<typeof retainNode>> {
-  const { vault, signer, clock, snapshots, policy, protocolNamed } = ports;
+  const { vault, signer, clock, snapshots, policy, lookupProtocol } = ports;
   const { onlyWithSnapshots, ...keep } = policy.keep;
   const nodeSnapshots = await snapshots.list(node);
   const plan = await planRetention({
@@ -26,7 +26,7 @@ export async function run(
     now: clock.now(),
     publicKeys: [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])],
     snapshots: nodeSnapshots,
-    maxGapHours: (protocol) => protocolNamed(protocol).restore.maxAgeDays * 24,
+    maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
   });
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
   const damaged = plan.damaged.map(({ set }) => set.stored.id);

@@ -9,5 +9,5 @@ import { run } from './run.ts';
 export const handler = serve(sealManifest, run, (env) => ({
   ...createVaultPorts(env),
   signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
-  protocolNamed: getProtocol,
+  lookupProtocol: getProtocol,
 }));

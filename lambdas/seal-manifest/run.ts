@@ -10,7 +10,7 @@ import type { sealManifest } from './contract.ts';
 
 export interface SealManifestPorts extends LeasePorts {
   readonly signer: Signer;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
 }
 
 export async function run(
@@ -22,7 +22,7 @@ export async function run(
   const sealed = await findSlotManifest(ports.vault, SETS, run, since);
   if (sealed !== undefined) return toOutput(sealed);
   await assertHeld(ports, attempt);
-  const manifest = await seal(run, fence, since, ports.protocolNamed(run.protocol), ports);
+  const manifest = await seal(run, fence, since, ports.lookupProtocol(run.protocol), ports);
   await endLease(ports, attempt, 'sealed');
   return toOutput(manifest);
 }

@@ -31,7 +31,7 @@ export const handler = serve(startCapture, run, (env) => {
   };
   return {
     ...ports,
-    protocolNamed: getProtocolOrdering,
+    lookupProtocol: getProtocolOrdering,
     captures: createDeployedCaptures({
       ends: createAttestingCaptureEnds(deps),
       sourceOf: (node, component) => createDeployedSource(sources[node]?.[component], { ...deps, place: places[node] }),

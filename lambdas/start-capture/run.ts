@@ -14,7 +14,7 @@ import type { startCapture } from './contract.ts';
 
 export interface StartCapturePorts extends LeasePorts {
   readonly captures: Captures;
-  readonly protocolNamed: (name: string) => ProtocolOrdering;
+  readonly lookupProtocol: (name: string) => ProtocolOrdering;
 }
 
 export async function run(
@@ -59,12 +59,12 @@ async function selectCaptureOrder(
   components: Run['components'],
   ports: StartCapturePorts,
 ): Promise<CaptureOrder> {
-  const { captures, protocolNamed } = ports;
+  const { captures, lookupProtocol } = ports;
   if (captures.sharesSnapshots !== true || captures.source(order).kind !== 'rds') return order;
   const sources = new Map(
     components.map(({ component, role }) => [component, captures.source({ ...order, component, role }).at]),
   );
-  const plan = sortIntoWaves(components, protocolNamed(ticket.protocol));
+  const plan = sortIntoWaves(components, lookupProtocol(ticket.protocol));
   const { owner, missed } = findSharedSnapshot(order.component, plan, sources);
   const role = components.find(({ component }) => component === owner)?.role;
   if (owner === order.component || missed.length > 0 || role === undefined) return order;
@@ -95,10 +95,10 @@ function getPredecessors(
 async function requireFinishedPredecessors(
   ticket: Ticket,
   components: Run['components'],
-  { vault, protocolNamed, captures }: StartCapturePorts,
+  { vault, lookupProtocol, captures }: StartCapturePorts,
 ): Promise<StartReceipt['predecessors']> {
   const finished: StartReceipt['predecessors'] = [];
-  const protocol = protocolNamed(ticket.protocol);
+  const protocol = lookupProtocol(ticket.protocol);
   for (const component of getPredecessors(ticket.component, components, protocol).toSorted()) {
     const end = await readDocument(vault, getReceiptKey(ticket, component, 'end'), EndReceipt);
     if (end === undefined) {

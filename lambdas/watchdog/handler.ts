@@ -26,7 +26,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
   return {
     ...ports,
     journal,
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     gauges: createEmfGauges(),
     publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
@@ -37,7 +37,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
     secretState: (arn) => readSecretState(secrets, arn),
     fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
     snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rds),
-    natureInRds: createTopologyReader(rds),
+    fetchRdsReplicationInfo: createTopologyReader(rds),
     heads: new Map<string, number>(),
   };
 });

@@ -30,12 +30,12 @@ const getElapsedSeconds = (then: Date, now: Date): number => Math.max(0, (now.ge
 export async function measureSets(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
   const { node, components, identities } = watched;
   const { network, now, trust, isSnapshotAvailable } = context;
-  const { vault, gauges, protocolNamed, heads } = ports;
+  const { vault, gauges, lookupProtocol, heads } = ports;
   const near = heads.get(node) ?? 0;
   const { newest, proven } = await readNewestSetStatuses(vault, node, {
     network,
     trust,
-    protocolNamed,
+    lookupProtocol,
     isSnapshotAvailable,
     near,
   });

@@ -8,23 +8,26 @@ import type { WatchedNode } from './contract.ts';
 export interface ReplicationPorts {
   readonly gauges: Gauges;
   readonly journal: Journal;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   /** Queries how RDS replicates a database. If absent, replication is not measured. */
-  readonly natureInRds?: (source: { readonly kind: SnapshotKind; readonly id: string }) => Promise<RdsReplicationInfo>;
+  readonly fetchRdsReplicationInfo?: (source: {
+    readonly kind: SnapshotKind;
+    readonly id: string;
+  }) => Promise<RdsReplicationInfo>;
 }
 
 /** Counts the databases of a node that RDS does not replicate as the config declares. */
 export async function measureReplication(
   network: string,
   { node, replication }: WatchedNode,
-  { gauges, journal, protocolNamed, natureInRds }: ReplicationPorts,
+  { gauges, journal, lookupProtocol, fetchRdsReplicationInfo }: ReplicationPorts,
 ): Promise<void> {
-  if (replication === undefined || natureInRds === undefined) return;
-  const { laws } = protocolNamed(replication.protocol);
+  if (replication === undefined || fetchRdsReplicationInfo === undefined) return;
+  const { laws } = lookupProtocol(replication.protocol);
   const parts: Replicated[] = [];
   for (const { component, role, rds, mode: declared } of replication.databases) {
     const source = toRdsRef(rds);
-    const found = detectRdsReplication(source, await natureInRds(source), declared);
+    const found = detectRdsReplication(source, await fetchRdsReplicationInfo(source), declared);
     if (found !== undefined) parts.push({ id: `${node}/${component}`, role, laws, declared, found });
   }
   const failures = parts

@@ -10,8 +10,6 @@ import {
 import { createBaseContext } from './base-context.ts';
 import { type CliContext } from './command.ts';
 
-export { createBaseContext };
-
 /** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
   return createContext(createBaseContext(cli), await loadConfig(cli.flags.config, cli), pickAccess(access));

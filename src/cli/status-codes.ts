@@ -7,5 +7,3 @@ export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 
   violated: { exit: 1, code: 'VIOLATED' },
   unknown: { exit: 3, code: 'UNKNOWN' },
 };
-
-export { KIND_EXIT_CODES } from './exit-codes.ts';

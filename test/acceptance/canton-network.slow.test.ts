@@ -81,13 +81,13 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     verifyVault({
       vault,
       publicKeys: [world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes' as const,
       ...(sets && { sets }),
       deep: (proof, manifest) =>
         verifySetContents(proof, manifest, {
           vault,
-          protocolNamed: getProtocol,
+          lookupProtocol: getProtocol,
           decrypt: createAgeDecryption(identity),
         }),
     });

@@ -82,12 +82,12 @@ nodes:
     return verifyVault({
       vault,
       publicKeys: [world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes' as const,
       deep: (proof, manifest) =>
         verifySetContents(proof, manifest, {
           vault,
-          protocolNamed: getProtocol,
+          lookupProtocol: getProtocol,
           decrypt: createAgeDecryption(identity),
         }),
     });
@@ -121,7 +121,7 @@ nodes:
     const believed = await verifyVault({
       vault,
       publicKeys: [world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes',
     });
     expect(believed.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
@@ -145,7 +145,7 @@ nodes:
       signer: world.keys.signer,
       clock: { now: () => new Date() },
       holderGone: () => false,
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       captures: {
         source: () => ({ kind: 'forged', at: 'forged' }),
         start: async (order: { component: string }) => order.component,

@@ -74,7 +74,7 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
       const report = await verifyVault({
         vault,
         publicKeys: [keys.publicKey],
-        protocolNamed: getProtocol,
+        lookupProtocol: getProtocol,
         depth: 'bytes',
       });
       expect(report.status).toBe('proven');

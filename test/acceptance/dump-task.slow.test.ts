@@ -329,7 +329,7 @@ describeWithPostgres('the program of the dump task', () => {
       const everything = {
         ...ports,
         signer: keys.signer,
-        protocolNamed: getProtocol,
+        lookupProtocol: getProtocol,
         captures: { ...captures, stop: async () => {} },
       };
       return createBackupRuntime(emitted('backup'), everything).backup(run(slot), { executionId: `execution-${slot}` });
@@ -343,9 +343,9 @@ describeWithPostgres('the program of the dump task', () => {
       const { sets } = await verifyVault({
         vault,
         publicKeys: [keys.publicKey],
-        protocolNamed: getProtocol,
+        lookupProtocol: getProtocol,
         depth: 'bytes' as const,
-        deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt }),
+        deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, lookupProtocol: getProtocol, decrypt }),
       });
       expect(sets).toMatchObject([{ status: 'proven', findings: [] }]);
       expect(sets[0]?.comparisons.length).toBeGreaterThan(0);

@@ -54,7 +54,7 @@ nodes:
     const { sets } = await verifyVault({
       vault,
       publicKeys: [world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes',
     });
     return sets.map(({ status, findings }) => [status, ...findings.map(({ code }) => code)]);

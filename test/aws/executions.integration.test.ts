@@ -118,17 +118,13 @@ describe('executions', () => {
     ['ExpiredTokenException', 400, 'StepFunctionsRefused', 'usage'],
     ['ThrottlingException', 400, 'StepFunctionsUnavailable', 'external'],
     ['InternalFailure', 500, 'StepFunctionsUnavailable', 'external'],
-  ])(
-    '%s is a named error with what to do',
-    async (type, status, name, kind) => {
-      await using fake = await opened();
-      fake.plan('StartExecution', { status, type }, 5);
-      const error = await failureOf(fake.ours.start('a', {}));
-      expect(error).toMatchObject({ name, kind, message: expect.stringContaining(MACHINE) });
-      expect(said(error)).not.toContain('secret');
-    },
-    30_000,
-  );
+  ])('%s is a named error with what to do', async (type, status, name, kind) => {
+    await using fake = await opened();
+    fake.plan('StartExecution', { status, type }, 5);
+    const error = await failureOf(fake.ours.start('a', {}));
+    expect(error).toMatchObject({ name, kind, message: expect.stringContaining(MACHINE) });
+    expect(said(error)).not.toContain('secret');
+  });
 
   test('that are throttled for a moment are asked again', async () => {
     await using fake = await opened();
@@ -152,7 +148,7 @@ describe('a redrive', () => {
       const run = toyRun(slot);
       const { waves } = await planWaves(
         { run, fence: Fence.parse(1) },
-        { protocolNamed: () => stepsFor(world, execution).ports.protocolNamed() },
+        { lookupProtocol: () => stepsFor(world, execution).ports.lookupProtocol() },
       );
       const [ticket] = waves.flat();
       if (ticket === undefined) throw new Error('no ticket');

@@ -25,7 +25,7 @@ const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
 const configure = (signing: string) => writeFile(join(cwd, 'ledgerhold.yaml'), `${CONFIG}signing: ${signing}\n`);
 const seal = (keys: Keys, slot: string) => backupToy({ vault: vault(), keys, now: () => new Date(slot) }, slot);
 const prove = (...publicKeys: string[]) =>
-  verifyVault({ vault: vault(), publicKeys, protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault: vault(), publicKeys, lookupProtocol: () => toyProtocol, depth: 'bytes' });
 const signing = async (): Promise<{ level: string; text: string; remedy?: string }[]> =>
   ((await cli('doctor')).json()['findings'] as { check: string; level: string; text: string }[]).filter(
     ({ check }) => check === 'signing',
@@ -137,7 +137,7 @@ describe('a signing key that was lost', () => {
   });
 
   test('keeps nothing from being restored that its public key proves, and that key is asked for', async () => {
-    const common = { vault: vault(), protocolNamed: () => toyProtocol, full: false, note: () => {} };
+    const common = { vault: vault(), lookupProtocol: () => toyProtocol, full: false, note: () => {} };
     const choose = (...publicKeys: string[]) =>
       chooseStoredSet('toy-1', { accept: [] }, new Date(SECOND), { ...common, publicKeys });
     await expect(choose(next.publicKey)).rejects.toMatchObject({

@@ -39,25 +39,21 @@ test.each([
     `${MEMBERS}\n${SECOND}`,
   ],
   ['more alarms that page than fit into one rule', many(16), ''],
-])(
-  'plan counts what the template has: %s',
-  (_, nodes, more) => {
-    const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
-    const config = parseForDeployment('ledgerhold.yaml', text);
-    const app = new App({ context: { [UNBUNDLED]: true } });
-    const stacks = createBackupStacks(app, config);
-    const api = createMemberApiStack(app, config, stacks[0].backup.storage);
-    const templates = [...stacks, ...(api ? [api] : [])].map((stack) => Template.fromStack(stack));
-    const ofType = (type: string) => templates.flatMap((template) => Object.values(template.findResources(type)));
-    const { metrics, ...counted } = countDeployedResources(config);
-    expect(counted).toEqual({
-      alarms: ofType('AWS::CloudWatch::Alarm').length,
-      composites: ofType('AWS::CloudWatch::CompositeAlarm').length,
-      keys: ofType('AWS::KMS::Key').length,
-      secrets: ofType('AWS::SecretsManager::Secret').length,
-    });
-    const watched = ofType('AWS::CloudWatch::Alarm').filter(({ Properties }) => Properties?.Namespace === 'Ledgerhold');
-    expect(metrics).toBeGreaterThanOrEqual(watched.length);
-  },
-  60_000,
-);
+])('plan counts what the template has: %s', (_, nodes, more) => {
+  const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
+  const config = parseForDeployment('ledgerhold.yaml', text);
+  const app = new App({ context: { [UNBUNDLED]: true } });
+  const stacks = createBackupStacks(app, config);
+  const api = createMemberApiStack(app, config, stacks[0].backup.storage);
+  const templates = [...stacks, ...(api ? [api] : [])].map((stack) => Template.fromStack(stack));
+  const ofType = (type: string) => templates.flatMap((template) => Object.values(template.findResources(type)));
+  const { metrics, ...counted } = countDeployedResources(config);
+  expect(counted).toEqual({
+    alarms: ofType('AWS::CloudWatch::Alarm').length,
+    composites: ofType('AWS::CloudWatch::CompositeAlarm').length,
+    keys: ofType('AWS::KMS::Key').length,
+    secrets: ofType('AWS::SecretsManager::Secret').length,
+  });
+  const watched = ofType('AWS::CloudWatch::Alarm').filter(({ Properties }) => Properties?.Namespace === 'Ledgerhold');
+  expect(metrics).toBeGreaterThanOrEqual(watched.length);
+});

@@ -80,17 +80,13 @@ function writesOnce(the: () => Vault): void {
     expect(await the().get('put/race')).toEqual(Buffer.from(bodies[won.indexOf(true)] ?? []));
   });
 
-  test.each([0, 1, MEGABYTE, MEGABYTE + 1, 12_000_001])(
-    'a stream of %i bytes is stored whole',
-    async (size) => {
-      const bytes = noise(size);
-      const key = `stream/${size}`;
-      expect(await the().writeOnce(key, chunks(bytes))).toEqual({ key, size, sha256: sha256(bytes) });
-      expect((await all(the().read(key))).equals(bytes)).toBe(true);
-      expect(await the().stat(key)).toMatchObject({ key, size });
-    },
-    30_000,
-  );
+  test.each([0, 1, MEGABYTE, MEGABYTE + 1, 12_000_001])('a stream of %i bytes is stored whole', async (size) => {
+    const bytes = noise(size);
+    const key = `stream/${size}`;
+    expect(await the().writeOnce(key, chunks(bytes))).toEqual({ key, size, sha256: sha256(bytes) });
+    expect((await all(the().read(key))).equals(bytes)).toBe(true);
+    expect(await the().stat(key)).toMatchObject({ key, size });
+  });
 
   test('an empty body and empty chunks are bytes like any', async () => {
     expect(await the().putOnce('put/empty', new Uint8Array())).toBe(true);

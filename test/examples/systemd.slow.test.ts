@@ -28,7 +28,6 @@ describeWithSystemd('a systemd unit, where systemd-analyze is installed', () => 
         await rm(dir, { recursive: true, force: true });
       }
     },
-    40_000,
   );
 });
 

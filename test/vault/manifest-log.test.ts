@@ -81,7 +81,7 @@ describe('the identity of a node', () => {
     const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       depth: 'bytes',
     });
     expect(report.sets).toHaveLength(4);

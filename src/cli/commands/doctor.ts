@@ -1,21 +1,19 @@
 import type { Command } from 'commander';
 import { parseForDeployment } from '../../config/for-deployment.ts';
-import type { ErrorKind } from '../../core/errors.ts';
 import { type DoctorRequest, runDeployDoctor, runDoctor } from '../../features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../features/doctor/json.ts';
 import { loadConfig } from '../../features/shared/config.ts';
 import { createContext, type VaultAccess } from '../../features/shared/context.ts';
+import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
-import { createBaseContext, loadContext } from '../context.ts';
-import { type ExitCode, pickWorstExitCode } from '../exit-codes.ts';
+import { loadContext } from '../context.ts';
+import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
 import { IDENTITY_OPTION } from '../options.ts';
 import { formatDoctorReport } from '../render/doctor.ts';
 
 interface Options extends DoctorRequest, Pick<VaultAccess, 'publicKey'> {
   readonly beforeDeploy?: boolean;
 }
-
-const BY_KIND: Readonly<Record<ErrorKind, ExitCode>> = { violation: 1, usage: 2, unknown: 3, external: 4, refused: 5 };
 
 export function define(command: Command, act: HandlerFactory): void {
   command
@@ -38,7 +36,7 @@ async function runCommand(cli: CliContext, options: Options): Promise<CommandRes
         )
       : await runDoctor(await loadContext(cli, options), options);
   return {
-    exit: pickWorstExitCode(report.problemKinds.map((kind) => BY_KIND[kind])),
+    exit: pickWorstExitCode(report.problemKinds.map((kind) => KIND_EXIT_CODES[kind])),
     code: report.status,
     data: toDoctorJson(report),
     schema: DoctorJson,

@@ -3,8 +3,9 @@ import { adoptRetainedResources, toAdoptedResourcesJson } from '../../features/s
 import { createConfig, PROTOCOLS_WITH_EXAMPLE, toNewConfigJson } from '../../features/setup/create-config.ts';
 import { importStackOutputs, toStackOutputsJson } from '../../features/setup/import-outputs.ts';
 import { AdoptedResourcesJson, NewConfigJson, StackOutputsJson } from '../../features/setup/json.ts';
+import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
-import { createBaseContext, loadContext } from '../context.ts';
+import { loadContext } from '../context.ts';
 import { formatAdoptedResources, formatImportedOutputs, formatNewConfig } from '../render/setup.ts';
 
 interface Flags {

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { installPostgres, toPostgresInstallJson } from '../../features/setup/install-postgres.ts';
 import { PostgresInstallJson } from '../../features/setup/json.ts';
+import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
-import { createBaseContext } from '../context.ts';
 import { formatPostgresInstall } from '../render/setup.ts';
 
 export function define(command: Command, act: HandlerFactory): void {

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { toSlot } from '../../core/schedule.ts';
-import { SHORTCOMINGS } from '../../features/backup/backup-outcome.ts';
 import { ServeJson, toServeJson } from '../../features/serve/json.ts';
 import { serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -8,6 +7,7 @@ import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
 import { toFailureJson } from '../render/failure.ts';
 import { formatServedSlots } from '../render/serve.ts';
+import { BACKUP_EXITS } from './sets/backup.ts';
 
 interface Options {
   readonly once?: boolean;
@@ -22,7 +22,7 @@ async function runServe(cli: CliContext, { once }: Options): Promise<CommandResu
   if (once !== true) return serveUntilAborted(ctx);
   const result = await serveOnce(ctx);
   const { errors, shortcomings } = result;
-  const exit = pickWorstExitCode([...errors.map(getExitCode), ...shortcomings.map((each) => SHORTCOMINGS[each])]);
+  const exit = pickWorstExitCode([...errors.map(getExitCode), ...shortcomings.map((each) => BACKUP_EXITS[each])]);
   const mainError = errors.find((error) => getExitCode(error) === exit);
   return {
     exit,

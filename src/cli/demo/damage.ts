@@ -44,7 +44,7 @@ export async function verifyReversedOrder({ cli, network, dumper = PG_DUMP }: De
       await network.load.waitForOffset(network.load.ingested + 1n);
       return dumper.dump(...dump);
     };
-    const deps = { clock, env, signal, onCapture: () => {}, protocolNamed: getReversedProtocol };
+    const deps = { clock, env, signal, onCapture: () => {}, lookupProtocol: getReversedProtocol };
     const request = { slot: toSlot(clock.now()), reason: 'manual' } as const;
     await runBackup(elsewhere, prepared, request, { ...deps, dumper: { ...dumper, dump: dumpAfterNextUpdate } });
     return { what: 'the participant first, then the app', found: await verifyScratchVault(cli, vault) };

@@ -1,5 +1,6 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
+import { formatMilliseconds, formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import type { ChainResults, Damage, DemoResults, RestoreResults } from './results.ts';

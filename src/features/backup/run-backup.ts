@@ -43,7 +43,7 @@ export interface BackupDeps {
   /** Default: `pg_dump`. */
   readonly dumper?: Dumper;
   /** Looks up a protocol; default: in the registry. The demo overrides it to capture in the wrong order. */
-  readonly protocolNamed?: (name: string) => Protocol;
+  readonly lookupProtocol?: (name: string) => Protocol;
 }
 
 export interface BackupResult {
@@ -86,7 +86,7 @@ export async function runBackup(
     clock,
     signer,
     holderGone: isHolderDead,
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     ...overrides,
     captures: createLocalCaptures(captures, onCapture),
   });

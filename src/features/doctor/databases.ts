@@ -1,3 +1,4 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import {
   type Comparison,
   type ComponentReading,
@@ -19,7 +20,6 @@ import { createPositionReader } from '../backup/capture/positions.ts';
 import { checkVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveRestoreSources } from '../restore/plan/sources.ts';
-import { formatBytes } from '../shared/format.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';

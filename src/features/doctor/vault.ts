@@ -1,8 +1,8 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import { readFreeBytes } from '../../local/disk.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readNewestSetSize } from '../../vault/sets/newest.ts';
-import { formatBytes } from '../shared/format.ts';
 import { probeVaultLocation } from '../shared/vaults.ts';
 import { type Check, type CheckContext, type Finding, fail, ok, warn } from './check.ts';
 

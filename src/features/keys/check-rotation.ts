@@ -158,7 +158,7 @@ async function verifySetBytes(
     const report = await verifyVault({
       vault,
       publicKeys,
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       sets: [set],
       depth: 'bytes',
       signal: ctx.signal,

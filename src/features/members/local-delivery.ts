@@ -1,4 +1,5 @@
 import type { LedgerholdError } from '../../core/errors.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
@@ -7,7 +8,6 @@ import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } 
 import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { formatBytes } from '../shared/format.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { openDeployedDelivery } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';

@@ -18,7 +18,7 @@ import { UsageError } from '../shared/usage-error.ts';
 export async function createDestinationOpener(
   { config, path }: Pick<LoadedConfig, 'config' | 'path'>,
   clock: Clock,
-): Promise<CheckPorts['destinationOf']> {
+): Promise<CheckPorts['openDestination']> {
   // Loads the AWS SDK only for buckets.
   const { openS3Destination } = await import('../../aws/open.ts');
   const { s3, folder } = config.vault;

@@ -26,7 +26,7 @@ export async function openRegistry(ctx: Context): Promise<OpenRegistry> {
     clock,
     signal,
     network: config.network,
-    destinationOf: await createDestinationOpener(ctx, clock),
+    openDestination: await createDestinationOpener(ctx, clock),
     by: `${actor}@${hostname()}`,
   };
 }

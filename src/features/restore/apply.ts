@@ -30,7 +30,7 @@ export async function applyRestore(ctx: VaultContext, request: ApplyRequest): Pr
 
 /** Reads a plan file, and rejects if the request does not suit it. Needs no config: the plan decides if one is needed. */
 export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyRequest, 'plan'>): Promise<AnyPlan> {
-  const plan = await readPlan(ctx.resolvePath('.'), request.planFile);
+  const plan = await readPlan(ctx, request.planFile);
   assertApplicable({ ...request, plan });
   return plan;
 }

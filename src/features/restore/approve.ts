@@ -21,7 +21,7 @@ export const ApprovalJson = z.object({ approval: RestoreEntry });
 
 /** Reads a plan file. Rejects with `UsageError` for a chain's plan, which needs no approval. */
 export async function readPlanToApprove(ctx: BaseContext, file: string): Promise<RestorePlan> {
-  const plan = await readPlan(ctx.resolvePath('.'), file);
+  const plan = await readPlan(ctx, file);
   if (plan.format !== 'ledgerhold/chain-restore-plan/1') return plan;
   throw new UsageError('the restore of a chain needs no approval', 'It fills a new folder, and replaces nothing.');
 }
@@ -35,7 +35,7 @@ export async function approveRestore(
   const options = {
     vault: await openPlanVault(ctx, plan),
     publicKeys: await ctx.readTrustedKeys(),
-    protocolNamed: createProtocolLookup(getNode(ctx.config, plan.node)),
+    lookupProtocol: createProtocolLookup(getNode(ctx.config, plan.node)),
     clock: ctx.clock,
     signal: ctx.signal,
     signer: await openSigner(ctx),

@@ -23,7 +23,7 @@ export interface ComponentSource {
 export async function openComponent(ctx: VaultContext, source: ComponentSource, component: string) {
   const vault = await ctx.openVault();
   const selection = await applyDefaultNode(ctx, source, await listVaultNodes(vault));
-  const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   const selected = await selectSet(ctx, selection, options);
   const set = await resolveAbsence(ctx, selected, { component, isNamed: source.set !== undefined }, options);
   const artifact = requireValidArtifact(set, component);

@@ -36,7 +36,7 @@ export interface RestoredUsers extends RestoreUsersResult {
 export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): Promise<RestoredUsers> {
   const node = getUsersNode(ctx.config, request.node);
   const vault = await ctx.openVault();
-  const options = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   const capture =
     request.set === undefined
       ? await chooseCapture(ctx, node.name, options)

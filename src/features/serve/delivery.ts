@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
 import { isDeliveryDue, type Member } from '../../core/members/members.ts';
@@ -15,7 +16,6 @@ import { readMembersOverview } from '../members/overview.ts';
 import type { OpenRegistry } from '../members/registry.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { formatBytes } from '../shared/format.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import { logProgress } from './context.ts';
 

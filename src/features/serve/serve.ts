@@ -1,5 +1,5 @@
 import { toSlot } from '../../core/schedule.ts';
-import type { Shortcoming } from '../backup/backup-outcome.ts';
+import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { logProgress } from './context.ts';
 import { prepareServe } from './ports.ts';
@@ -18,7 +18,7 @@ export interface ServeResult {
   /** The errors of all failed slots. */
   readonly errors: readonly unknown[];
   /** What is wrong with the sets of the other slots, the worst first. */
-  readonly shortcomings: readonly Shortcoming[];
+  readonly shortcomings: readonly SetBackupStatus[];
 }
 
 /** Does the work that is due now: runs, retention, the second vault, deliveries and alarms. A failed slot is a result. */
@@ -26,7 +26,7 @@ export async function serveOnce(ctx: Context): Promise<ServeResult> {
   const { nodes, ports } = await prepareServe(ctx);
   const slots = await runSchedulerOnce(nodes, ports, ctx.signal);
   const sealed = slots.flatMap(({ end }) => (end.state === 'done' && end.run.outcome === 'sealed' ? [end.run] : []));
-  const shortcomings: Shortcoming[] = [];
+  const shortcomings: SetBackupStatus[] = [];
   if (sealed.some(({ verdict }) => verdict === 'unknown')) shortcomings.push('SEALED_UNPROVEN');
   if (sealed.some(({ identities }) => identities?.state === 'missing')) shortcomings.push('SEALED_WITHOUT_IDENTITIES');
   return { slots, errors: slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : [])), shortcomings };

@@ -1,6 +1,6 @@
+import { formatBytes } from '../../core/format-bytes.ts';
 import { fetchPostgres, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { formatBytes } from '../shared/format.ts';
 import type { Json } from '../shared/json.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { PostgresInstallJson } from './json.ts';

@@ -1,5 +1,3 @@
-export { formatBytes } from '../../core/format-bytes.ts';
-
 /** `4 s`, `3 min 20 s`, `5 h 12 min`, `2 d 4 h`: the two largest units. */
 export function formatSeconds(seconds: number): string {
   if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;

@@ -54,7 +54,7 @@ export async function verifyBackups(ctx: VaultContext, request: VerifyRequest): 
   const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultNodes(vault, 'chain')));
   const baselines = await readBaselines(ctx, request, { vault, publicKeys, hasNamedSets });
   const decrypt = await openDecryption(ctx, request.identity);
-  const common = { vault, protocolNamed: getProtocol, signal: ctx.signal, onBytes: createByteReporter(ctx) };
+  const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createByteReporter(ctx) };
   const options: VerifyOptions = {
     ...common,
     publicKeys,

@@ -12,7 +12,7 @@ import { toInstant } from '../../core/names.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
-  readonly destinationOf: (member: Member) => Destination;
+  readonly openDestination: (member: Member) => Destination;
   readonly signal?: AbortSignal;
 }
 
@@ -21,7 +21,7 @@ export interface CheckPorts extends RegistryPorts {
  * of `signal`, or with `MemberActRefused` if another destination was registered meanwhile.
  */
 export async function checkMember(ports: CheckPorts, member: Member): Promise<Member> {
-  const destination = ports.destinationOf(member);
+  const destination = ports.openDestination(member);
   const faults = [...(await destination.check(ports.signal))];
   const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
   const at = toInstant(ports.clock.now());
@@ -67,7 +67,7 @@ export async function checkOrDegrade(
 /** Checks again a member whose disk was missing, if the disk is back. Records nothing while it is missing. */
 export async function recheckMissingDisk(ports: CheckPorts, member: Member): Promise<void> {
   if (!isSuspendedForMissingDisk(member)) return;
-  const faults = await ports.destinationOf(member).check(ports.signal);
+  const faults = await ports.openDestination(member).check(ports.signal);
   if (faults.length === 0) await checkMember(ports, member);
 }
 

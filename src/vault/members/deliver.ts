@@ -23,7 +23,7 @@ export type { DeliverBounds } from './delivery-walk.ts';
 
 export interface DeliverPorts extends SharePorts, RegistryPorts {
   /** Returns the destination for a member's files. Makes no network call. */
-  readonly destinationOf: (member: Member) => Destination;
+  readonly openDestination: (member: Member) => Destination;
   /** Called when the delivery to one member has ended. */
   readonly onArrived?: (member: string, end: DeliveryEnd | undefined) => void;
 }
@@ -117,7 +117,7 @@ async function sendMissingObjects(
 ): Promise<{ readonly share: MemberShare; readonly damages: readonly unknown[] }> {
   for (let now = member, count = 0; ; ) {
     const state = await readDeliveredState(ports.vault, now);
-    const share = new MemberShare(ports, { member: now, asOf, state, destination: ports.destinationOf(now) }, count);
+    const share = new MemberShare(ports, { member: now, asOf, state, destination: ports.openDestination(now) }, count);
     const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
       share.stop(error);
       return [error];

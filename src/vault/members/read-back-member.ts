@@ -30,7 +30,7 @@ const IDLE: ReadBackEnd = { outcome: 'idle', objects: 0, bytes: 0 };
  * difference suspends the member. Writes nothing at the member. Rejects with errors on our side.
  */
 export async function readBackMember(ports: ReadBackPorts, member: Member, bounds: ReadBounds): Promise<ReadBackEnd> {
-  const destination = ports.destinationOf(member);
+  const destination = ports.openDestination(member);
   if (!allowsReadBack(member) || !isDeliveryDue(member, ports.clock.now()) || destination.read === undefined)
     return IDLE;
   let backs = await loadReadBacks(ports.vault, member);

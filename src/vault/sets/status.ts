@@ -31,7 +31,7 @@ export interface SetStatus {
 interface SetStatusOptions {
   readonly network: string;
   readonly trust: Trust;
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   /** Whether this snapshot exists and is available. */
   readonly isSnapshotAvailable: (id: string) => Promise<boolean>;
   /** Number of the newest manifest when it was last read. */
@@ -65,7 +65,7 @@ export async function readSetStatus(
   seq: number,
   options: SetStatusOptions,
 ): Promise<SetStatus> {
-  const { network, trust, protocolNamed } = options;
+  const { network, trust, lookupProtocol } = options;
   const context: VerifyContext = { vault, node, network, trust, slots: new Map() };
   const findings: Finding[] = [];
   const key = getManifestKey(node, seq - 1);
@@ -78,7 +78,7 @@ export async function readSetStatus(
   findings.push(...ofEntry);
   const expired = tombstone !== undefined;
   if (manifest === undefined) return { seq, sealedAt: undefined, findings, expired, receipts: new Map() };
-  const proof = await verifySet(vault, manifest, protocolNamed);
+  const proof = await verifySet(vault, manifest, lookupProtocol);
   findings.push(...proof.findings, ...(expired ? [] : await findMissingArtifacts(vault, manifest, proof, options)));
   const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   return { seq, sealedAt: new Date(manifest.value.sealedAt), findings, expired, receipts: new Map(ended) };

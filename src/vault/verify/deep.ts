@@ -30,7 +30,7 @@ interface ContentOptions {
 }
 
 interface DeepOptions extends ContentOptions {
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
 }
 
 /**

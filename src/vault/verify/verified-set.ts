@@ -19,7 +19,7 @@ export interface VerifySetOptions {
   readonly vault: Vault;
   /** PEM, from outside the vault. */
   readonly publicKeys: readonly string[];
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   readonly signal?: AbortSignal;
 }
 
@@ -34,12 +34,12 @@ export async function verifySingleSet(node: string, seq: number, options: Verify
 /** Loads the set that a verification report of the same vault is about. Rejects with `NoSuchSet`. */
 export async function loadVerifiedSet(
   report: SetReport,
-  { vault, protocolNamed }: VerifySetOptions,
+  { vault, lookupProtocol }: VerifySetOptions,
 ): Promise<VerifiedSet> {
   const [node = '', seq = ''] = report.set.split('/');
   const manifest = await readManifest(vault, node, Number(seq));
   if (manifest === undefined) throw new NoSuchSet(report.set, []);
-  return { manifest, report, proof: await verifySet(vault, manifest, protocolNamed) };
+  return { manifest, report, proof: await verifySet(vault, manifest, lookupProtocol) };
 }
 
 /** Reads every byte that a set has of one component. */

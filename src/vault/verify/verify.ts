@@ -40,7 +40,7 @@ export interface VerifyOptions {
   readonly vault: Vault;
   /** PEM, from outside the vault. Without any, no signature can be verified, and the result is `unknown` at best. */
   readonly publicKeys: readonly string[];
-  readonly protocolNamed: (name: string) => Protocol;
+  readonly lookupProtocol: (name: string) => Protocol;
   /** Ids of the sets to verify; absent: all. The manifests of their nodes are always verified. */
   readonly sets?: readonly string[];
   /** Verifies only sets: no histories of chains, and nothing of members. */
@@ -401,7 +401,7 @@ async function buildSetReport(
     const { findings } = entry;
     return { ...brief, status: getFindingsStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
-  const proof = await verifySet(options.vault, manifest, options.protocolNamed);
+  const proof = await verifySet(options.vault, manifest, options.lookupProtocol);
   const expired = entry.tombstone !== undefined;
   const findings = [...entry.findings, ...proof.findings, ...verifyComponentReceipts(proof)];
   let bytes = 0;

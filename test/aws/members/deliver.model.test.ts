@@ -89,10 +89,10 @@ class Run {
 
   get #ports() {
     const clock = { now: () => new Date(Date.now() + this.#hours * HOUR) };
-    const destinationOf = ({ member: id }: Member) =>
+    const openDestination = ({ member: id }: Member) =>
       this.#s3.destination(id, this.bucketOf(id), wayOf(id), `vault-${this.#name}`);
     const { signer } = this.#history.world.keys;
-    return { vault: this.#vault, clock, network: NETWORK, by: 'a test', destinationOf, signer };
+    return { vault: this.#vault, clock, network: NETWORK, by: 'a test', openDestination, signer };
   }
 
   async grow(): Promise<void> {
@@ -102,7 +102,7 @@ class Run {
   async join(id: string): Promise<void> {
     const bucket = this.bucketOf(id);
     await this.#s3.open(id, bucket, { versions: id !== HIJACKED });
-    const destination = { ...this.#s3.destinationOf(id), bucket };
+    const destination = { ...this.#s3.openDestination(id), bucket };
     const { value } = await updateMember(this.#ports, id, { what: 'register', destination });
     expect((await checkMember(this.#ports, value)).check?.faults).toEqual([]);
     await updateMember(this.#ports, id, { what: 'set', environmentBackupTarget: true });
@@ -190,7 +190,7 @@ class Run {
     const proof = {
       vault,
       publicKeys: [this.#history.world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes',
     } as const;
     const { status, findings, chains } = await verifyVault(proof);

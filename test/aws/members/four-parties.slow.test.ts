@@ -98,10 +98,10 @@ if (binary === undefined) {
         await updateMember(registry, member, { what: 'check', report: { at, faults: [] } });
         await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
       }
-      const destinationOf = ({ member }: Member) =>
+      const openDestination = ({ member }: Member) =>
         world.destination(member as unknown as MemberName, { copies: String(member) !== 'bank-c' });
       const members = (await readMembers(vault)).members.map(({ value }) => value);
-      const ports = { ...registry, signer: history.keys.signer, destinationOf, signal: never };
+      const ports = { ...registry, signer: history.keys.signer, openDestination, signal: never };
       const ends = await deliverOrThrow(ports, members);
       expect(ends.map(({ member, outcome }) => [member, outcome])).toEqual(NAMES.map((name) => [name, 'whole']));
       const shared = (await Array.fromAsync(vault.list(''))).map(({ key }) => key).filter(isShared);
@@ -111,7 +111,7 @@ if (binary === undefined) {
         const report = await verifyVault({
           vault: world.share(member),
           publicKeys: [history.keys.publicKey],
-          protocolNamed: getProtocol,
+          lookupProtocol: getProtocol,
           depth: 'bytes',
         });
         expect([report.status, report.chains[0]?.head?.number]).toEqual(['proven', 9]);
@@ -219,7 +219,7 @@ if (binary === undefined) {
       let now = Date.parse('2026-11-02T12:00:00Z');
       const registry = { vault, clock: { now: () => new Date(now) }, network, by: 'a test' };
       const destination = knownToOverwrite(world.destination('bank-c', { copies: false }, { bucket }));
-      const ports = { ...registry, signer: history.keys.signer, destinationOf: () => destination, signal: never };
+      const ports = { ...registry, signer: history.keys.signer, openDestination: () => destination, signal: never };
       const place = { kind: 'bucket', bucket, region: 'us-east-1', account } as const;
       const readable = (await updateMember(registry, 'readable', { what: 'register', destination: place })).value;
       expect((await checkMember(ports, readable)).check).toMatchObject({ faults: [], reads: true });

@@ -276,20 +276,16 @@ describe('a refusal', () => {
     [403, 'RequestTimeTooSkewed', 'clock'],
     [301, 'PermanentRedirect', 'region'],
     [400, 'AuthorizationHeaderMalformed', 'region'],
-  ])(
-    'of HTTP %i %s is never "absent", and says what to do',
-    async (status, code, remedy) => {
-      for (const operation of ['GetObject', 'ListObjectsV2', 'PutObject'] as const)
-        fake.plan(operation, { status, code }, 9);
-      const vault = createS3Vault(options);
-      for (const work of [() => vault.get('x'), () => vault.stat('x'), () => vault.putOnce('x', hello)]) {
-        const refusal = await refusalOf(work());
-        expect(refusal.remedy).toContain(remedy);
-        expect(refusal.message).toContain('s3://vault/acme/');
-      }
-    },
-    20_000,
-  );
+  ])('of HTTP %i %s is never "absent", and says what to do', async (status, code, remedy) => {
+    for (const operation of ['GetObject', 'ListObjectsV2', 'PutObject'] as const)
+      fake.plan(operation, { status, code }, 9);
+    const vault = createS3Vault(options);
+    for (const work of [() => vault.get('x'), () => vault.stat('x'), () => vault.putOnce('x', hello)]) {
+      const refusal = await refusalOf(work());
+      expect(refusal.remedy).toContain(remedy);
+      expect(refusal.message).toContain('s3://vault/acme/');
+    }
+  });
 
   test('to serve more through all retries asks for patience', async () => {
     client.destroy();

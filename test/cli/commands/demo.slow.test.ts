@@ -117,7 +117,6 @@ const hasPostgres = () =>
       if (await hasPostgres()) showsARestore(said.json);
       expect((await prove()).json).toMatchObject({ chains: [{ node: 'consortium', head: HEAD }] });
     },
-    180_000,
   );
 
   test('shows all but the chain with what npm installs for a user and without PostgreSQL, and names what is missing', async () => {
@@ -139,7 +138,6 @@ const hasPostgres = () =>
       expect(await running()).toEqual([]);
       expect(await leftovers()).toEqual([]);
     },
-    120_000,
   );
 });
 

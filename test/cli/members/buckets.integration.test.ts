@@ -40,11 +40,11 @@ afterEach(async () => {
 });
 
 async function opened(vault: Config['vault'], destination = ON_AWS) {
-  const destinationOf = await createDestinationOpener(
+  const openDestination = await createDestinationOpener(
     { config: { vault } as Config, path: String },
     { now: () => NOW },
   );
-  return destinationOf({ network: 'acme', member: 'bank-a', destination } as Member);
+  return openDestination({ network: 'acme', member: 'bank-a', destination } as Member);
 }
 
 const given = { AccessKeyId: 'of-the-role', SecretAccessKey: 's', SessionToken: 't', Expiration: new Date(4e12) };

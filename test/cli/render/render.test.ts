@@ -3,8 +3,9 @@ import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts
 import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
 import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
 import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
+import { formatBytes } from '../../../src/core/format-bytes.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
 import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {

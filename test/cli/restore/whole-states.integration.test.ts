@@ -74,7 +74,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     const configured = listConfiguredParts(ctx);
     const laws = listInvariants(configured);
     const publicKeys = [await readFile(join(folder, 'own.pem'), 'utf8')];
-    const prove = { vault, publicKeys, protocolNamed: getProtocol };
+    const prove = { vault, publicKeys, lookupProtocol: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
     const found = await surveyParts(ctx, configured, lost, { ...prove, accept: [], now: ctx.clock.now() });
     const chosen = async (isUnreadable: (key: string) => boolean) => {

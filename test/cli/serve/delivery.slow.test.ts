@@ -142,8 +142,8 @@ describe('beside one that is slow', () => {
   const withSlow = (gate = (what: string) => (what.startsWith('bank-b') ? slow.promise : undefined), stopMs = 0) =>
     turnsHere((registry) => ({
       ...registry,
-      destinationOf: (member) => {
-        const destination = registry.destinationOf(member);
+      openDestination: (member) => {
+        const destination = registry.openDestination(member);
         const put: typeof destination.put = async (item, body, signal) => {
           const what = `${member.member} ${item.manifest}`;
           const opened = item.kind === 'seal' ? gate(what) : undefined;

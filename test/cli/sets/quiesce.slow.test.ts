@@ -256,21 +256,17 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
         },
         /1 row was changed/,
       ],
-    ])(
-      'makes no set if a writer comes while RDS makes the snapshot, and %s',
-      async (_what, write, why) => {
-        const before = await setsOf(inRds);
-        isFinished = false;
-        const written = duringSnapshot(write);
-        const result = (await inRds('backup', '--json')).json();
-        await written;
-        isFinished = true;
-        expect(result).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringMatching(why) } });
-        expect(await setsOf(inRds)).toEqual(before);
-        expect(await writes()).toBe(true);
-      },
-      120_000,
-    );
+    ])('makes no set if a writer comes while RDS makes the snapshot, and %s', async (_what, write, why) => {
+      const before = await setsOf(inRds);
+      isFinished = false;
+      const written = duringSnapshot(write);
+      const result = (await inRds('backup', '--json')).json();
+      await written;
+      isFinished = true;
+      expect(result).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringMatching(why) } });
+      expect(await setsOf(inRds)).toEqual(before);
+      expect(await writes()).toBe(true);
+    });
 
     test('that was killed meanwhile is followed by a start of the writers, and by another snapshot', async () => {
       const child = spawn(process.execPath, [PROGRAM, '--config', 'in-rds.yaml', 'backup'], { cwd, env: env() });

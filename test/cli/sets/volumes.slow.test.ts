@@ -79,17 +79,13 @@ nodes:
   test.each([
     ['fsync', { ...SAFE, fsync: 'off' }],
     ['full_page_writes', { ...SAFE, full_page_writes: 'off' }],
-  ])(
-    'is refused before the writers stop if its server has %s off',
-    async (name, settings) => {
-      const other = await startThrowawayPostgres({ settings });
-      const participant = { PARTICIPANT: other.url('postgres') };
-      const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });
-      await other.stop();
-      expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining(name) } });
-    },
-    60_000,
-  );
+  ])('is refused before the writers stop if its server has %s off', async (name, settings) => {
+    const other = await startThrowawayPostgres({ settings });
+    const participant = { PARTICIPANT: other.url('postgres') };
+    const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });
+    await other.stop();
+    expect(json()).toMatchObject({ code: 'VOLUME_NOT_WHOLE', error: { message: expect.stringContaining(name) } });
+  });
 
   test('has no snapshot left if another volume is not ready in time, or the run says which', async () => {
     const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');

@@ -63,7 +63,7 @@ async function counted(extra: number, polls: number) {
       },
       stop: async () => {},
     };
-    const keys = { signer: KEYS.signer, holderGone: () => false, protocolNamed: () => protocol };
+    const keys = { signer: KEYS.signer, holderGone: () => false, lookupProtocol: () => protocol };
     const runtime = createBackupRuntime(
       emitted('backup'),
       { vault, clock: { now }, captures, ...keys },

@@ -54,7 +54,7 @@ async function counted(manifests: number, files: number, before: number, chainFi
   }) as Vault;
 
   const common = { ...world.registry, vault, journal: { note: () => {}, failure: () => {} }, serves: () => true };
-  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, destinationOf: world.destinationOf };
+  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, openDestination: world.openDestination };
   const member = MemberId.parse('bank-a');
   if (before > 0) await deliverMember({ member }, ports);
   for (let n = 0; n < manifests; n++) {

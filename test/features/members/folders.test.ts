@@ -48,8 +48,8 @@ test('`deliver` takes a member up again whose disk is back, and no other', async
   const fault = { name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' };
   await updateMember(registry, 'bank-a', { what: 'suspend', fault });
   const stateAfter = async (faults: readonly object[]) => {
-    const destinationOf = () => ({ check: async () => faults });
-    await recheckMissingDisks({ ...registry, destinationOf } as never, () => true);
+    const openDestination = () => ({ check: async () => faults });
+    await recheckMissingDisks({ ...registry, openDestination } as never, () => true);
     return (await readMember(registry.vault, 'bank-a'))?.value.state;
   };
   expect(await stateAfter([fault])).toBe('suspended');

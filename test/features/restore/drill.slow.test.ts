@@ -35,7 +35,7 @@ describeWithPostgres('a drill', () => {
   const options = (): DrillOptions => ({
     vault: world.vault,
     publicKeys: [world.keys.publicKey],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     environment: process.env,
     startServer,
     decrypt: createAgeDecryption(world.identity),
@@ -88,7 +88,7 @@ describeWithPostgres('a drill', () => {
     const report = await verifyVault({
       vault,
       publicKeys: [world.keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'structure',
     });
     expect([report.status, report.findings]).toEqual(['proven', []]);

@@ -83,7 +83,7 @@ beforeEach(async () => {
   await steps.claim();
   await steps.capture();
   await steps.seal();
-  const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: () => protocol };
+  const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
   const { manifest, proof } = await verifySingleSet('toy-1', 1, prove);
   const targets: Record<string, { snapshot: Awaited<ReturnType<typeof readSnapshotReference>> }> = {};
   for (const { component, artifact } of proof.artifacts) {
@@ -113,10 +113,10 @@ beforeEach(async () => {
     ...prove,
     copies: rds.copies,
     fencedBy: 'a test',
-    lookAtLog: async () => reach,
+    readLogWindow: async () => reach,
     clock: { now: () => new Date(Date.parse('2026-11-01T02:00:00Z') + seconds * 1000) },
     pause: async (wait) => void (seconds += wait),
-    ask: async (component) => {
+    queryPositions: async (component) => {
       const height = heights[component];
       return height === undefined ? undefined : facts(height);
     },

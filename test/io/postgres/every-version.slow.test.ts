@@ -67,7 +67,6 @@ describeWithEveryPostgres('a database', () => {
         await live(server, copy);
       }
     },
-    120_000,
   );
 
   test.each([

@@ -96,7 +96,7 @@ describe('the copies of a set’s snapshots', () => {
     await untilDone();
     const { keys, second } = world;
     const prove = () =>
-      verifyVault({ vault: second, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+      verifyVault({ vault: second, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
     const proven = await prove();
     expect(proven.status).toBe('proven');
     const findings = proven.sets.flatMap((set) => set.findings).filter(({ code }) => code === 'SNAPSHOT_COPIED');

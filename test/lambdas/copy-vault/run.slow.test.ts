@@ -51,7 +51,7 @@ const backUp = async (vault: Vault, ...days: number[]) => {
 };
 
 const proof = (vault: Vault) =>
-  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
 
 const READS: readonly Operation[] = ['GetObject', 'HeadObject', 'ListObjectsV2'];
 const changes = ({ operation }: S3Request): boolean => !READS.includes(operation);

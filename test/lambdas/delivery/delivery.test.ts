@@ -346,7 +346,7 @@ describe('where a deployed delivery may go', () => {
     const members = (await readMembers(vault)).members.map(({ value }) => value);
     const ports = { ...registry, signer: unprovenSigner, signal: AbortSignal.any([]) };
     const [end] = await deliverOrThrow(
-      { ...ports, destinationOf: () => createRefusingDestination('x', fault) },
+      { ...ports, openDestination: () => createRefusingDestination('x', fault) },
       members,
     );
     expect(end).toMatchObject({ outcome: 'suspended', objects: 0, fault });

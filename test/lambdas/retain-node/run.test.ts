@@ -22,7 +22,7 @@ async function world(...days: number[]) {
     signer: keys.signer,
     clock: { now: () => day(28) },
     snapshots: { list: async () => left, remove: async () => 'removed' as const },
-    protocolNamed: () => toyProtocol,
+    lookupProtocol: () => toyProtocol,
   };
   const retain = async (keepLast: number, daily?: number) =>
     parseStepOutput(
@@ -52,7 +52,7 @@ test('the step leaves no gap between kept sets that is longer than what the ledg
   const { ports } = await world(1, 9, 10, 18, 19);
   const policy = { keep: { keepLast: 1, weekly: 9 }, timeZone: 'UTC' };
   const gaps = async (protocol: typeof toyProtocol, keep: object) => {
-    const result = await run({ node }, { ...ports, protocolNamed: () => protocol, policy: { ...policy, keep } });
+    const result = await run({ node }, { ...ports, lookupProtocol: () => protocol, policy: { ...policy, keep } });
     return result.expired;
   };
   // Of 1, 9, 10, 18 and 19 the last alone is kept: no gap arises, since nothing older is.

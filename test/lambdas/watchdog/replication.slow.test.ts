@@ -72,11 +72,14 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
       set: (name, value, dimensions) => void points.push({ namespace: 'Ledgerhold', name, value, dimensions }),
     };
     const journal = { note: (what: string) => void notes.push(what), failure: () => {} };
-    const natureInRds = createTopologyReader(rds.client({ maxAttempts: 1 }));
+    const fetchRdsReplicationInfo = createTopologyReader(rds.client({ maxAttempts: 1 }));
     for (const node of watchedIn(resources)) {
-      await measureReplication('acme', node, { gauges, journal, protocolNamed: getProtocol, natureInRds }).catch(
-        () => {},
-      );
+      await measureReplication('acme', node, {
+        gauges,
+        journal,
+        lookupProtocol: getProtocol,
+        fetchRdsReplicationInfo,
+      }).catch(() => {});
     }
     expect(notes).toHaveLength(points.reduce((sum, { value }) => sum + value, 0));
     const alarms = alarmsIn(resources);

@@ -70,7 +70,7 @@ function world(vault: WatchedVault) {
     vaultKeys: [],
     heads: new Map(),
     clock: { now: () => new Date('2026-11-01T08:10:00Z') },
-    protocolNamed: () => toyProtocol,
+    lookupProtocol: () => toyProtocol,
     publicKeyPem: async () => keys.publicKey,
     findKeyProblem: async () => undefined,
     inspectKey: async () => ({}),

@@ -83,7 +83,7 @@ describe('RETENTION_FAILED', () => {
       janitor,
       signer: keys.signer,
       clock,
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       snapshots: { list: async () => [], remove: async () => 'removed' as const },
       policy: { keep: { keepLast: 2 }, timeZone: 'UTC' },
     };

@@ -85,7 +85,7 @@ function deployed(configured: CaptureSource = { identities: source }) {
     clock: { now },
     signer: keys.signer,
     holderGone: () => false,
-    protocolNamed: () => protocol,
+    lookupProtocol: () => protocol,
     captures: { ...captures, stop: async () => {} },
   };
   const promotePorts = {

@@ -83,7 +83,7 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
     sourceOf: (name, component) => createDeployedSource(spoil(sources[name]?.[component]), reach),
   });
   const { signer } = newKeys();
-  const ports = { vault, clock, signer, holderGone: () => false, protocolNamed: getProtocol };
+  const ports = { vault, clock, signer, holderGone: () => false, lookupProtocol: getProtocol };
   const promotePorts = {
     vault,
     promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version),

@@ -104,7 +104,7 @@ const imageOf = ({ vault }: SeededWorld) =>
 /** Every manifest is proven, of one slot each, and cites nothing of another attempt. */
 async function holdLaws(world: SeededWorld): Promise<number> {
   expect(world.broken).toEqual([]);
-  const options = { vault: world.vault, publicKeys: [keys.publicKey], protocolNamed: () => protocol };
+  const options = { vault: world.vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
   const { status, sets, findings } = await verifyVault({ ...options, depth: 'bytes' });
   const told = [...findings, ...sets.flatMap((set) => set.findings)].filter(({ level }) => level !== 'note');
   if (sets.length > 0) expect({ status, told }).toEqual({ status: 'proven', told: [] });

@@ -22,7 +22,7 @@ test('the state of the largest run that can be asked for, with the longest names
     pollSeconds: 300,
     maxSpreadSeconds: 172_800,
   });
-  const planned = await planWaves({ run, fence: Fence.parse(99_999) }, { protocolNamed: getProtocolOrdering });
+  const planned = await planWaves({ run, fence: Fence.parse(99_999) }, { lookupProtocol: getProtocolOrdering });
   const state = { run, claimSlot: { run, outcome: 'taken', fence: 99_999, set: '' }, planWaves: planned };
   // Lambda's own cause of a failure, stack and all, comes beside it; 32 KiB of it is more than any has.
   const failure = { Error: 'CaptureFailed', Cause: 'x'.repeat(32 * 1024) };

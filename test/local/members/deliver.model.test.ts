@@ -99,8 +99,9 @@ class Run {
     this.#vault = createFolderVault(join(cwd, 'vault'));
     const clock = { now: () => new Date(Date.now() + hours * 3_600_000) };
     const files = new SealedFiles(join(cwd, 'vault'));
-    const destinationOf = ({ member }: Member) => createFolderDestination(join(cwd, member), 'acme', member, { files });
-    this.#registry = { vault: this.#vault, clock, network: NetworkName.parse('acme'), by: 'a test', destinationOf };
+    const openDestination = ({ member }: Member) =>
+      createFolderDestination(join(cwd, member), 'acme', member, { files });
+    this.#registry = { vault: this.#vault, clock, network: NetworkName.parse('acme'), by: 'a test', openDestination };
   }
 
   async grow(): Promise<void> {
@@ -122,7 +123,7 @@ class Run {
   async prove(member: string): Promise<void> {
     const vault = createFolderVault(this.share(member));
     if ((await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
-    const proof = { vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+    const proof = { vault, publicKeys: [world.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes' } as const;
     const { status, findings, chains } = await verifyVault(proof);
     const all = [...findings, ...chains.flatMap((chain) => chain.findings)];
     expect({ member, status, bad: all.filter(({ level }) => level !== 'note') }).toEqual({

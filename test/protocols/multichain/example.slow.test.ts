@@ -21,25 +21,21 @@ async function lostNetwork(name: string) {
   return { password, start, master, balances: master.answer('getmultibalances') };
 }
 
-testWithTools(
-  'the page about MultiChain restores by hand too: from the keys, and from a dump',
-  async () => {
-    const { password, start, master, balances } = await lostNetwork('CHAIN');
-    await using byKeys = await start();
-    await using byDump: StandIn = await start({ also: importingDumps(() => byDump) });
-    await using shell = await nodeShell(portOf(byDump), password);
-    const setUp = blocksOf(await read('examples/multichain/README.md'))[0]?.replace(/^export .*/m, '') ?? '';
-    const config = `sed -i 's/6446/${portOf(master)}/; s/blockchain: my-chain/blockchain: CHAIN/; s|# walletFolder: .*|walletFolder: ${shell.home}/shared|' ledgerhold.yaml
+testWithTools('the page about MultiChain restores by hand too: from the keys, and from a dump', async () => {
+  const { password, start, master, balances } = await lostNetwork('CHAIN');
+  await using byKeys = await start();
+  await using byDump: StandIn = await start({ also: importingDumps(() => byDump) });
+  await using shell = await nodeShell(portOf(byDump), password);
+  const setUp = blocksOf(await read('examples/multichain/README.md'))[0]?.replace(/^export .*/m, '') ?? '';
+  const config = `sed -i 's/6446/${portOf(master)}/; s/blockchain: my-chain/blockchain: CHAIN/; s|# walletFolder: .*|walletFolder: ${shell.home}/shared|' ledgerhold.yaml
 mkdir shared; export MULTICHAIN_RPC_PASSWORD=${password}; ledgerhold backup
 echo "machine 127.0.0.1 login multichainrpc password ${password}" > rpc.netrc`;
-    await shell.run([setUp, config].join('\n'));
-    await master[Symbol.asyncDispose]();
+  await shell.run([setUp, config].join('\n'));
+  await master[Symbol.asyncDispose]();
 
-    const page = blocksOf(await read('docs/protocols/multichain.md'));
-    const block = (holding: string) => page.find((each) => each.includes(holding)) ?? '';
-    await shell.run(block('rpc.netrc').replaceAll('6446', portOf(byKeys)));
-    await shell.run(block('importwallet').replaceAll('/dev/shm', shell.home));
-    for (const node of [byKeys, byDump]) expect(node.answer('getmultibalances')).toEqual(balances);
-  },
-  300_000,
-);
+  const page = blocksOf(await read('docs/protocols/multichain.md'));
+  const block = (holding: string) => page.find((each) => each.includes(holding)) ?? '';
+  await shell.run(block('rpc.netrc').replaceAll('6446', portOf(byKeys)));
+  await shell.run(block('importwallet').replaceAll('/dev/shm', shell.home));
+  for (const node of [byKeys, byDump]) expect(node.answer('getmultibalances')).toEqual(balances);
+});

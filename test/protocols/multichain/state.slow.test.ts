@@ -60,45 +60,37 @@ describe('a replica that a backup stops', () => {
     ['a stop command that does nothing', { stop: 'true', more: 'stopWithin: 1 second' }, 'REPLICA_NOT_STOPPED'],
     ['a stop command that fails', { stop: 'false', more: 'stopWithin: 1 second' }, 'COMMAND_FAILED'],
     ['a gate that does not close', { more: 'gate: { close: "false", open: "true" }' }, 'COMMAND_FAILED'],
-  ])(
-    'runs on after %s',
-    async (_what, commands, code) => {
-      await world.configure(commands);
-      expect(await world.json('backup')).toMatchObject({ code });
-      expect(await world.isRunning()).toBe(true);
-      await world.configure({});
-      expect(await world.json('doctor')).toMatchObject({ code: 'HEALTHY' });
-    },
-    60_000,
-  );
+  ])('runs on after %s', async (_what, commands, code) => {
+    await world.configure(commands);
+    expect(await world.json('backup')).toMatchObject({ code });
+    expect(await world.isRunning()).toBe(true);
+    await world.configure({});
+    expect(await world.json('doctor')).toMatchObject({ code: 'HEALTHY' });
+  });
 
   test.each([
     ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
-  ] as const)(
-    'runs again if its stop takes effect %s',
-    async (_when, more, signal, code) => {
-      const at = (name: string) => join(world.cwd, name);
-      const late = `sh -c "touch told; (sleep 13; ${world.command('stop')}) >/dev/null 2>&1 &"`;
-      await world.configure({ stop: late, start: `sh -c "touch begun; ${world.command('start')}"`, more });
-      const onStart = async (send: (signal: 'SIGINT') => void) => {
-        if (signal === undefined) return;
-        await soon(async () => existsSync(at('told')) || undefined, 'the stop command');
-        send(signal);
-      };
-      const ended = await runCli(['backup', '--json'], {
-        cwd: world.cwd,
-        env: world.env,
-        onStart: (send) => void onStart(send),
-      });
-      expect(ended.json()).toMatchObject({ code });
-      expect([existsSync(at('begun')), await world.isRunning()]).toEqual([true, true]);
-      expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
-      for (const marker of ['told', 'begun']) await rm(at(marker));
-      await world.configure({});
-    },
-    60_000,
-  );
+  ] as const)('runs again if its stop takes effect %s', async (_when, more, signal, code) => {
+    const at = (name: string) => join(world.cwd, name);
+    const late = `sh -c "touch told; (sleep 13; ${world.command('stop')}) >/dev/null 2>&1 &"`;
+    await world.configure({ stop: late, start: `sh -c "touch begun; ${world.command('start')}"`, more });
+    const onStart = async (send: (signal: 'SIGINT') => void) => {
+      if (signal === undefined) return;
+      await soon(async () => existsSync(at('told')) || undefined, 'the stop command');
+      send(signal);
+    };
+    const ended = await runCli(['backup', '--json'], {
+      cwd: world.cwd,
+      env: world.env,
+      onStart: (send) => void onStart(send),
+    });
+    expect(ended.json()).toMatchObject({ code });
+    expect([existsSync(at('begun')), await world.isRunning()]).toEqual([true, true]);
+    expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
+    for (const marker of ['told', 'begun']) await rm(at(marker));
+    await world.configure({});
+  });
 
   test('is not started if somebody else has stopped it', async () => {
     execFileSync('sh', ['-c', world.command('stop')]);
@@ -158,27 +150,23 @@ describe('a backup that is killed', () => {
     ['when the node has ended', async () => !(await world.isRunning()), 'doctor'],
     ['while it copies', isCopying, 'serve --once'],
     ['while the node starts', () => existsSync(at('starting')), 'backup'],
-  ])(
-    '%s leaves a replica that the next command starts',
-    async (_when, isThere, next) => {
-      const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
-      await world.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
-      // Nothing of this one is used again, so that there is something to copy.
-      await rm(at('vault/sets/replica/pieces'), { recursive: true, force: true });
-      const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
-        cwd: world.cwd,
-        env: { ...world.env },
-        stdio: 'ignore',
-      });
-      await soon(async () => (await isThere()) || undefined, 'the moment to kill it');
-      backup.kill('SIGKILL');
-      await once(backup, 'exit');
-      expect((await world.cli(...next.split(' '))).exit).toBe(0);
-      expect(await world.isRunning()).toBe(true);
-      expect(existsSync(at('closed'))).toBe(false);
-      expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
-      for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
-    },
-    120_000,
-  );
+  ])('%s leaves a replica that the next command starts', async (_when, isThere, next) => {
+    const gate = 'gate: { close: sh -c "touch closed; sleep 0.5", open: rm closed }\n      stopWithin: 10 seconds';
+    await world.configure({ stop: slowly('stopping', 'stop'), start: slowly('starting', 'start'), more: gate });
+    // Nothing of this one is used again, so that there is something to copy.
+    await rm(at('vault/sets/replica/pieces'), { recursive: true, force: true });
+    const backup = spawn(process.execPath, [PROGRAM, 'backup'], {
+      cwd: world.cwd,
+      env: { ...world.env },
+      stdio: 'ignore',
+    });
+    await soon(async () => (await isThere()) || undefined, 'the moment to kill it');
+    backup.kill('SIGKILL');
+    await once(backup, 'exit');
+    expect((await world.cli(...next.split(' '))).exit).toBe(0);
+    expect(await world.isRunning()).toBe(true);
+    expect(existsSync(at('closed'))).toBe(false);
+    expect(await readdir(at('.ledgerhold/halted'))).toEqual([]);
+    for (const marker of ['stopping', 'starting']) await rm(at(marker), { force: true });
+  });
 });

@@ -59,7 +59,7 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
   const portsOf = (): WatchdogPorts => ({
     vault: world.vault,
     clock: { now: () => world.now },
-    protocolNamed: () => toyProtocol,
+    lookupProtocol: () => toyProtocol,
     keys: KEYS.slice(0, 1),
     vaultKeys: KEYS.slice(1),
     listRetainedSets: createRetainedSetsReader(world.vault, { now: () => world.now }),

@@ -83,7 +83,7 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     reader,
     place: PLACE,
     signer: keys.signer,
-    protocolNamed: () => protocol,
+    lookupProtocol: () => protocol,
     janitor: createDrillJanitor(client, 'toy-net', clock),
     everyDays,
     publicKeyPem,

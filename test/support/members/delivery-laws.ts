@@ -8,7 +8,7 @@ import { unprovenSigner } from './toy-deliveries.ts';
 /** Who has the public key finds nothing wrong with them. */
 export async function provenLaws({ vault }: DeliveryModel): Promise<string[]> {
   const publicKeys = [await unprovenSigner.publicKeyPem()];
-  const { members } = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'structure' });
+  const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
   if (members.length === 0) return ['there is nothing to prove'];
   return members.flatMap(({ findings }) => findings.map(({ code, text }) => `${code}: ${text}`));
 }

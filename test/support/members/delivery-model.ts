@@ -190,8 +190,8 @@ export class DeliveryModel {
       () => stop.abort(new Error('told to end')),
       () => {},
     );
-    const destinationOf = (member: Member) => this.#destination(process, member);
-    const ports = { ...this.registry, vault, signer: unprovenSigner, destinationOf, signal, timer: this.time };
+    const openDestination = (member: Member) => this.#destination(process, member);
+    const ports = { ...this.registry, vault, signer: unprovenSigner, openDestination, signal, timer: this.time };
     try {
       const ends = await deliverOrThrow(ports, members, asked.bounds);
       return {

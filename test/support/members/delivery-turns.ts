@@ -34,7 +34,7 @@ export function deployedDelivery() {
         ...ports,
         signer: unprovenSigner,
         timeBudgetMs: milliseconds,
-        destinationOf: ({ member: id }) => world.storeOf(id),
+        openDestination: ({ member: id }) => world.storeOf(id),
       },
     );
   return { ...world, look, turn, asked, gauges, busy, elsewhere };

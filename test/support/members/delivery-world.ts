@@ -24,7 +24,7 @@ export function deliveryWorld() {
     stores.set(member, store);
     return store;
   };
-  const destinationOf = ({ member }: Member) => storeOf(member);
+  const openDestination = ({ member }: Member) => storeOf(member);
   const act = (member: string, ...acts: Parameters<typeof updateMember>[2][]) =>
     acts.reduce(
       async (before, each) => (await before, updateMember(registry, member, each)),
@@ -69,7 +69,7 @@ export function deliveryWorld() {
       ...registry,
       vault: counted,
       signer: unprovenSigner,
-      destinationOf: boundedBy(timer),
+      openDestination: boundedBy(timer),
       signal,
       ...told,
     };
@@ -86,13 +86,13 @@ export function deliveryWorld() {
     join,
     run,
     registry,
-    destinationOf,
+    openDestination,
     boundedBy,
     /** A turn of reading back. */
     readBack: async (member: string, bounds: ReadBounds = { bytes: 1e9 }) => {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
-      const ports = { ...registry, signer: unprovenSigner, destinationOf, signal: AbortSignal.any([]) };
+      const ports = { ...registry, signer: unprovenSigner, openDestination, signal: AbortSignal.any([]) };
       return readBackMember(ports, found.value, bounds);
     },
     /** Registers a member that lets us read, and makes it a target. */

@@ -116,7 +116,7 @@ export class MembersOnS3 implements AsyncDisposable {
     return (await this.#thief.send(new ListObjectsV2Command({ Bucket: bucket }))).KeyCount ?? 0;
   }
 
-  destinationOf(id: string): MemberDestination & { kind: 'bucket' } {
+  openDestination(id: string): MemberDestination & { kind: 'bucket' } {
     return { kind: 'bucket', bucket: id, region: this.#server.region, account: accountOf(id) };
   }
 

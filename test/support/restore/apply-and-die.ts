@@ -23,7 +23,7 @@ let seen = 0;
 await applyPlan(RestorePlan.parse(doom.plan), {
   vault: createFolderVault(doom.vault),
   publicKeys: [doom.publicKey],
-  protocolNamed: getProtocol,
+  lookupProtocol: getProtocol,
   decrypt: createAgeDecryption(doom.identity),
   source: (component) => ({ url: doom.urls[component] ?? '' }),
   environment: process.env,

@@ -71,7 +71,7 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       const source = (component: string): PostgresSource => ({
         url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
       });
-      const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol };
+      const prove = { vault, publicKeys: [keys.publicKey], lookupProtocol: getProtocol };
       const { manifest, proof } = await verifySingleSet('validator-1', 1, prove);
       const target = (component: string) => ({
         server: formatServerName(source(component)),

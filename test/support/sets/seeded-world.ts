@@ -91,7 +91,7 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
     ends: { rds: createRdsTracker(reach) },
     sourceOf: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
   });
-  const ports = { vault: mortal, clock, signer: keys.signer, holderGone: () => false, protocolNamed: () => protocol };
+  const ports = { vault: mortal, clock, signer: keys.signer, holderGone: () => false, lookupProtocol: () => protocol };
 
   /** A call of a step, which may be killed. */
   const invoke = <T>(run: () => Promise<T>): Promise<T> => {

@@ -77,7 +77,7 @@ export async function backupInProcess(world: BackupWorld, slot: string): Promise
     signer: world.keys.signer,
     clock,
     holderGone: isHolderDead,
-    protocolNamed: (name: string) => world.protocol ?? getProtocol(name),
+    lookupProtocol: (name: string) => world.protocol ?? getProtocol(name),
     captures: createLocalCaptures(captures, () => {}),
   };
   const run = buildRun(loaded, prepared, Slot.parse(slot), 'manual');

@@ -153,7 +153,7 @@ export function toySteps(world: ToyWorld, run: Run, readings: Readonly<Record<st
     clock: { now },
     signer: world.keys.signer,
     holderGone: world.holderGone ?? (() => false),
-    protocolNamed: () => world.protocol ?? toyProtocol,
+    lookupProtocol: () => world.protocol ?? toyProtocol,
     captures: toyCaptures(world.vault, readings, now),
   };
   return {

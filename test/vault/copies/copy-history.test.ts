@@ -10,7 +10,7 @@ const proven = async (vault: MemoryVault, { keys }: HistoryWorld) => {
   const { status, chains } = await verifyVault({
     vault,
     publicKeys: [keys.publicKey],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     depth: 'bytes',
   });
   return { status, head: chains[0]?.head?.number };

@@ -23,7 +23,7 @@ async function keepLast(vault: MemoryVault, keep: { keepLast?: number }): Promis
 }
 
 const proof = (vault: MemoryVault) =>
-  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
 
 const artifacts = (vault: MemoryVault): string[] => [...vault.objects.keys()].filter((key) => key.endsWith('.bin'));
 

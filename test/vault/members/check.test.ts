@@ -10,7 +10,7 @@ function checkWorld() {
   const asked: string[] = [];
   const away = new Set<string>();
   const unusable = new Set<string>();
-  const destinationOf = ({ member }: Member) => ({
+  const openDestination = ({ member }: Member) => ({
     ...world.storeOf(member),
     check: async () => {
       asked.push(member);
@@ -22,7 +22,7 @@ function checkWorld() {
   const check = async () => {
     asked.length = 0;
     const members = (await readMembers(world.vault)).members.map(({ value }) => value);
-    await checkDueMembers({ ...world.registry, destinationOf: destinationOf as never }, members);
+    await checkDueMembers({ ...world.registry, openDestination: openDestination as never }, members);
     return [...asked];
   };
   return { ...world, away, unusable, check };
@@ -87,11 +87,11 @@ test('a folder whose disk was away is taken up again once it is back, and told o
   await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/a' } });
   const gone = [{ name: 'NO_SUCH_FOLDER', message: 'm', remedy: 'r' }];
   let faults: typeof gone = [];
-  const destinationOf = ({ member }: Member) => ({ ...storeOf(member), check: async () => faults });
+  const openDestination = ({ member }: Member) => ({ ...storeOf(member), check: async () => faults });
   const look = async (): Promise<Member> => {
     const { members } = await readMembers(vault);
     await checkDueMembers(
-      { ...registry, destinationOf: destinationOf as never },
+      { ...registry, openDestination: openDestination as never },
       members.map(({ value }) => value),
     );
     return (await readMember(vault, 'bank-a'))?.value as Member;

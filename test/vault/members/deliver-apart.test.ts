@@ -141,13 +141,13 @@ describe('what is wrong with one chain, one member or one registration', () => {
     await register('bank-a');
     const before = (await readMember(vault, 'bank-a'))?.value as Member;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/elsewhere' } });
-    const ports = { ...registry, destinationOf: () => storeOf('bank-a') };
+    const ports = { ...registry, openDestination: () => storeOf('bank-a') };
     await expect(checkMember(ports, before)).rejects.toMatchObject({ name: 'MemberActRefused' });
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('invited');
   });
 
   test('a delivery that does not know of a new registration yet hides nothing of what was delivered there', async () => {
-    const { vault, history, join, run, registry, destinationOf } = deliveryWorld();
+    const { vault, history, join, run, registry, openDestination } = deliveryWorld();
     await history.seal(bytes('a'));
     await join('bank-a');
     const old = (await readMember(vault, 'bank-a'))?.value;
@@ -155,7 +155,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     await run();
     const signal = AbortSignal.any([]);
     await deliverOrThrow(
-      { ...registry, signer: unprovenSigner, destinationOf, signal },
+      { ...registry, signer: unprovenSigner, openDestination, signal },
       old === undefined ? [] : [old],
     );
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole', objects: 0 } });

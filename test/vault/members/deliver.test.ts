@@ -101,7 +101,7 @@ describe('delivery', () => {
       await time.after(item.kind === 'file' ? 550 : 50, signal), put(item, ...rest)
     );
     const members = (await readMembers(vault)).members.map(({ value }) => value);
-    const ports = { ...registry, clock: time.clock, vault: slow, signer: unprovenSigner, destinationOf: () => store };
+    const ports = { ...registry, clock: time.clock, vault: slow, signer: unprovenSigner, openDestination: () => store };
     await time.drive(deliverOrThrow({ ...ports, signal }, members, { concurrency: 32 }));
     // What a member cannot have at once are the two halves of each seal, and those of the seals before it.
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);

@@ -107,7 +107,7 @@ describe('a delivery to a store that never answers', () => {
     storeOf('bank-a').fault = 'stuck';
     const time = new VirtualTime();
     const member = (await readMember(vault, 'bank-a'))?.value as Member;
-    const check = checkMember({ ...registry, destinationOf: boundedBy(time) }, member);
+    const check = checkMember({ ...registry, openDestination: boundedBy(time) }, member);
     await expect(time.drive(check)).rejects.toBeInstanceOf(MemberUnavailable);
     expect(time.now()).toBe(LIMIT);
   });

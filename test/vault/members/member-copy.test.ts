@@ -17,7 +17,7 @@ async function prove(vault: MemoryVault, more = {}) {
   const options = {
     vault,
     publicKeys: [world.keys.publicKey],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     depth: 'bytes' as const,
     newest: true,
   };
@@ -38,7 +38,7 @@ test('a member that has the earlier public key alone accepts its successor, and 
   const vault = new MemoryVault();
   for (const [key, bytes] of storeOf('bank-a').objects) vault.objects.set(key, bytes);
   const publicKeys = [await unprovenSigner.publicKeyPem()];
-  const report = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'bytes' });
+  const report = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'bytes' });
   expect(report).toMatchObject({ status: 'proven', heads: [{ seq: 2 }], findings: [{ code: 'SIGNER_SUCCEEDED' }] });
   expect(report.findings[0]?.text).toContain(await successor.fingerprint());
 });

@@ -120,7 +120,7 @@ describe('a place that another vault has filled', () => {
     await run();
     vault.objects.delete(begun);
     const publicKeys = [await unprovenSigner.publicKeyPem()];
-    const { members } = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'structure' });
+    const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
     const note = { level: 'note', code: 'PLACE_UNCHECKED', text: expect.stringContaining('not checked') };
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });

@@ -44,7 +44,7 @@ beforeAll(async () => {
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
-  verifyVault({ vault, publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'structure', ...more });
+  verifyVault({ vault, publicKeys: [publicKey], lookupProtocol: getProtocol, depth: 'structure', ...more });
 
 type Objects = Map<string, Uint8Array>;
 

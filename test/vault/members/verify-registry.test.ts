@@ -30,7 +30,7 @@ const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
   verifyVault({
     vault,
     publicKeys: [await unprovenSigner.publicKeyPem()],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     depth: 'structure',
   });
 

@@ -46,7 +46,7 @@ describe('a set whose identities were not given out', () => {
     const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       depth: 'bytes',
     });
     expect(report.status).toBe('proven');
@@ -56,8 +56,8 @@ describe('a set whose identities were not given out', () => {
   test('cannot hide a database: only identities may be absent', async () => {
     await sealAt(1);
     const asDatabase = { ...toyProtocol.roles, identities: { kind: 'database', holds: '', required: false } } as const;
-    const protocolNamed = () => ({ ...toyProtocol, roles: asDatabase });
-    const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'structure' });
+    const lookupProtocol = () => ({ ...toyProtocol, roles: asDatabase });
+    const report = await verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol, depth: 'structure' });
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 

@@ -97,7 +97,7 @@ describe('retention of sets whose state lies in RDS', () => {
     const proof = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       depth: 'bytes',
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);

@@ -79,7 +79,7 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     const proof = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
-      protocolNamed: () => toyProtocol,
+      lookupProtocol: () => toyProtocol,
       depth: 'bytes',
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);

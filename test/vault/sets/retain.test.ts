@@ -28,7 +28,7 @@ const question = (vault: MemoryVault, keepLast: number, now = at(9, 0)) => ({
 const ports = (vault: MemoryVault) => ({ vault, janitor: vault, signer: keys.signer, clock: { now: () => at(9, 0) } });
 
 const proof = (vault: MemoryVault) =>
-  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' });
 
 describe('retention of a node', () => {
   test('expires what no rule keeps, says why, and leaves a vault that verifies', async () => {

@@ -25,7 +25,8 @@ function forget(vault: MemoryVault, slot: string) {
 }
 
 const status = async (vault: MemoryVault) =>
-  (await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' })).status;
+  (await verifyVault({ vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' }))
+    .status;
 
 /** A process that dies: after so many calls to the vault every further one rejects. */
 class DyingVault extends MemoryVault {

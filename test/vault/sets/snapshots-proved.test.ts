@@ -43,7 +43,7 @@ beforeEach(async () => {
 });
 
 const proved = (deep: boolean) => {
-  const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol };
+  const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol };
   return verifyVault({
     ...options,
     depth: 'bytes',

@@ -49,7 +49,7 @@ beforeAll(async () => {
 });
 
 const options = (of: TimedVault, key = publicKey) => ({
-  ...({ vault: of, publicKeys: [key], protocolNamed: getProtocol, newest: true, depth: 'bytes' } as const),
+  ...({ vault: of, publicKeys: [key], lookupProtocol: getProtocol, newest: true, depth: 'bytes' } as const),
 });
 const since = (of: TimedVault, key?: string) => verifySinceCheckpoint(options(of, key), checkpoints, BOUNDS);
 
@@ -142,7 +142,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
   for (const slot of ['one', 'two', 'three', 'four']) await backupToy(world, slot);
   const own = keptHere();
   const prove = (of: TimedVault) => {
-    const named = { ...options(of, world.keys.publicKey), protocolNamed: () => toyProtocol };
+    const named = { ...options(of, world.keys.publicKey), lookupProtocol: () => toyProtocol };
     return Promise.all([verifySinceCheckpoint(named, own, BOUNDS), verifyVault(named)]);
   };
   await prove(TimedVault.of(world.vault));

@@ -19,8 +19,8 @@ async function oneSet(readings: Readonly<Record<'app' | 'ledger', Reading>> = he
   return vault;
 }
 
-function proveWith(vault: MemoryVault, protocolNamed: (name: string) => Protocol) {
-  const options = { vault, publicKeys: [keys.publicKey], protocolNamed };
+function proveWith(vault: MemoryVault, lookupProtocol: (name: string) => Protocol) {
+  const options = { vault, publicKeys: [keys.publicKey], lookupProtocol };
   return verifyVault({
     ...options,
     depth: 'bytes',
@@ -45,13 +45,13 @@ describe('verify --deep', () => {
   test.each([
     ['a protocol that is not known here', registered],
     ['contents that cannot be read here', () => toyProtocol],
-  ])('of %s proves the bytes at least', async (_, protocolNamed) => {
+  ])('of %s proves the bytes at least', async (_, lookupProtocol) => {
     const vault = await oneSet();
-    const whole = await proveWith(vault, protocolNamed);
+    const whole = await proveWith(vault, lookupProtocol);
     expect(whole.status).toBe('unknown');
     expect(whole.sets[0]?.bytes).toBeGreaterThan(0);
     damage(vault);
-    expect((await proveWith(vault, protocolNamed)).status).toBe('violated');
+    expect((await proveWith(vault, lookupProtocol)).status).toBe('violated');
   });
 
   test('reads again without touching what is stored', async () => {

@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
-  verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes', ...more });
+  verifyVault({ vault, publicKeys: [world.keys.publicKey], lookupProtocol: getProtocol, depth: 'bytes', ...more });
 
 /** The vault after a change to what lies in it. */
 function changed(change: (objects: Map<string, Uint8Array>) => void): MemoryVault {
@@ -99,7 +99,7 @@ describe('the history of a chain', () => {
     const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       depth: 'bytes',
     });
     expect(codes(report)).toEqual(['EVIDENCE_WRONG']);
@@ -169,7 +169,7 @@ async function waits(runs: number): Promise<number> {
   const report = await verifyVault({
     vault: far.vault,
     publicKeys: [far.keys.publicKey],
-    protocolNamed: getProtocol,
+    lookupProtocol: getProtocol,
     depth: 'bytes',
   });
   expect(report.chains).toMatchObject([{ status: 'proven', files: runs }]);

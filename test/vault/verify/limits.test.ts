@@ -18,7 +18,7 @@ beforeAll(async () => {
 
 async function limits(more: Partial<VerifyOptions> = {}) {
   const { vault, keys } = world;
-  const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' } as const;
+  const options = { vault, publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'bytes' } as const;
   const { status, claimed, skipped } = await verifyVault({ ...options, ...more });
   expect(status).toBe('proven');
   return { claimed: claimed.map(({ code }) => code), skipped: skipped.map(({ code }) => code) };

@@ -70,7 +70,7 @@ async function prove(
     publicKeys: [world.keys.publicKey],
     depth: 'bytes',
     deepChain: createChainVerifier(ctx, vault),
-    protocolNamed: (name) => (name === 'toy' ? toyProtocol : getProtocol(name)),
+    lookupProtocol: (name) => (name === 'toy' ? toyProtocol : getProtocol(name)),
   };
   const report = await verifyVault(options);
   const plain = await verifyVault({ ...options, newest: true });

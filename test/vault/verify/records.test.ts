@@ -49,7 +49,7 @@ describe('verify reads what a ledger’s own commands keep', () => {
     const publicKeys = [...vault.objects].flatMap(([key, pem]) =>
       key.endsWith('.pem') ? [Buffer.from(pem).toString()] : [],
     );
-    return verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'bytes', ...more });
+    return verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'bytes', ...more });
   }
 
   async function codes(more: Parameters<typeof prove>[0] = {}): Promise<string[]> {

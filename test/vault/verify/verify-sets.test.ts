@@ -23,7 +23,7 @@ test('the sets of some nodes are proved as with the whole vault, and read once',
       return memory.get(key, limit);
     },
   });
-  const options = { publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'structure' } as const;
+  const options = { publicKeys: [keys.publicKey], lookupProtocol: () => toyProtocol, depth: 'structure' } as const;
   const { sets } = await verifyVault({ ...options, vault: memory });
   const vault = withReadCache(counted);
   const some = await verifySets({ ...options, vault }, ['one', 'two']);

@@ -3,7 +3,7 @@ import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, type Keys, newKeys, reading, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const protocolNamed = () => toyProtocol;
+const lookupProtocol = () => toyProtocol;
 
 async function threeSets(): Promise<{ vault: MemoryVault; keys: Keys }> {
   const world = { vault: new MemoryVault(), keys: newKeys() };
@@ -16,7 +16,7 @@ const prove = (vault: MemoryVault, keys: Keys | undefined, more = {}): Promise<V
   verifyVault({
     vault,
     publicKeys: keys === undefined ? [] : [keys.publicKey],
-    protocolNamed,
+    lookupProtocol,
     depth: 'bytes',
     ...more,
   });

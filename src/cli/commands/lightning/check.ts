@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { checkBeforeStart } from '../../../features/lightning/use-cases/check.ts';
 import { StartCheckJson, toStartCheckJson } from '../../../features/lightning/use-cases/json.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatStartCheck } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 

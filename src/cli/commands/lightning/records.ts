@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { RecordsJson } from '../../../features/lightning/use-cases/json.ts';
 import { exportRecords, type RecordsRequest } from '../../../features/lightning/use-cases/records.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { IDENTITY_OPTION } from '../../options.ts';
 import { formatRecords } from '../../render/lightning/results.ts';
 

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type ReplicaRequest, runReplica } from '../../../features/lightning/use-cases/replica.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { parsePositive } from './options.ts';
 
 type Nodes = ReadonlyMap<string, readonly string[]>;

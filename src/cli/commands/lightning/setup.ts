@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { PluginSetupJson, toPluginSetupJson } from '../../../features/lightning/use-cases/json.ts';
 import { type PluginSetupRequest, setUpPlugin } from '../../../features/lightning/use-cases/setup.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatSetup } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { ShipJson, toShipJson } from '../../../features/lightning/use-cases/json.ts';
 import { type ShipRequest, shipToVault } from '../../../features/lightning/use-cases/ship.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatShipment } from '../../render/lightning/results.ts';
 import { parsePositive } from './options.ts';
 

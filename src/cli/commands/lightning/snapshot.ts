@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { SnapshotJson, toSnapshotJson } from '../../../features/lightning/use-cases/json.ts';
 import { uploadSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatSnapshot } from '../../render/lightning/results.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { ReplicaHealthJson, toReplicaHealthJson } from '../../../features/lightning/use-cases/json.ts';
 import { queryReplicaHealth, type ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatReplicaHealth } from '../../render/lightning/status.ts';
 import { LIGHTNINGD_ARGUMENTS } from './options.ts';
 

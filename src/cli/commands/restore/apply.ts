@@ -5,8 +5,9 @@ import type { ApplyResult } from '../../../features/restore/apply/targets/result
 import { applyRestore, readPlanToApply } from '../../../features/restore/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply-json.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext, loadContext } from '../../context.ts';
+import { loadContext } from '../../context.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { renderApplyResult } from '../../render/restore/apply-result.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';

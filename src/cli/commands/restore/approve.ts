@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../features/restore/approve.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext, loadContext } from '../../context.ts';
+import { loadContext } from '../../context.ts';
 import { formatApproval } from '../../render/restore/approved.ts';
 
 type Flags = VaultAccess & { readonly because?: string };

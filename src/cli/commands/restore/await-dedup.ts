@@ -5,10 +5,10 @@ import {
   type DeduplicationRequest,
   toDeduplicationJson,
 } from '../../../features/restore/await-dedup.ts';
-import { TOLERANCE_OPTION } from '../../../features/restore/plan/tolerance.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatDeduplication, formatWaits } from '../../render/restore/await-dedup.ts';
+import { TOLERANCE_OPTION } from './tolerance-option.ts';
 
 export function defineAwaitDedup(command: Command, act: HandlerFactory): void {
   command

@@ -5,13 +5,13 @@ import { DrillJson, toDrillJson } from '../../../features/restore/drill/json.ts'
 import { type DrillRequest, resolveDrillFolder, runDrill } from '../../../features/restore/drill/run-drill.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/plan/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext, loadVaultContext } from '../../context.ts';
-import { type ExitCode, pickWorstExitCode } from '../../exit-codes.ts';
+import { loadVaultContext } from '../../context.ts';
+import { type ExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
 import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
-import { KIND_EXIT_CODES } from '../../status-codes.ts';
 import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';
 
 interface DrillFlags extends VaultAccess, Omit<DrillRequest, 'onStep' | 'onBytes'> {}

@@ -4,8 +4,8 @@ import { loadConfig } from '../../../features/shared/config.ts';
 import { createContext } from '../../../features/shared/context.ts';
 import { BackupPlanJson, toBackupPlanJson } from '../../../features/status/plan/json.ts';
 import { type BackupPlanRequest, planBackups } from '../../../features/status/plan/plan.ts';
+import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { createBaseContext } from '../../context.ts';
 import { formatBackupPlan } from '../../render/sets/plan.ts';
 
 type Options = Pick<BackupPlanRequest, 'node' | 'prices'>;

@@ -1,9 +1,10 @@
 import { type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { ChainBackup } from '../../../features/backup/chain/backup.ts';
 import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */
 export function formatBackupHeading({ outcome, manifest, vault }: ChainBackup | SetBackup): string {

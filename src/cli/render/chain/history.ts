@@ -1,5 +1,6 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
 
 export function formatHistory(history: ChainHistory): string[] {

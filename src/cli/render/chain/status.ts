@@ -1,7 +1,8 @@
 import { FILES_PER_RUN } from '../../../core/chain/chain.ts';
 import { describeBacklog, describeReplacement } from '../../../core/chain/observations.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatAge, formatBytes, formatSeconds } from '../../../features/shared/format.ts';
+import { formatAge, formatSeconds } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
 import {
   formatActiveRun,

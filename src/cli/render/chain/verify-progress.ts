@@ -1,5 +1,5 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatBytes } from '../../../features/shared/format.ts';
 import type { TrackFiles } from '../../../features/verify/threads.ts';
 import type { CliContext } from '../../command.ts';
 

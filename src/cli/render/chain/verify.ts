@@ -1,5 +1,6 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import { describeCommittedRanges } from '../../../features/verify/committed-ranges.ts';
 import type { ChainFilesResult, VerifiedChainFile } from '../../../features/verify/verify-chain-files.ts';
 import type { ChainProblem, FirstBlock } from '../../../protocols/ethereum/report.ts';

@@ -1,6 +1,7 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
-import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
 import { formatUnreadableMember } from './members.ts';
 

@@ -1,3 +1,4 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
@@ -5,7 +6,7 @@ import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
 import type { MemberReceipts } from '../../../features/members/receipts.ts';
-import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 

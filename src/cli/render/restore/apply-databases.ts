@@ -1,3 +1,4 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
@@ -5,7 +6,6 @@ import type { TargetState } from '../../../core/restore/state.ts';
 import type { RestoredDatabase } from '../../../features/restore/apply/apply-plan.ts';
 import type { ApplyResult, DatabasesPreviewed } from '../../../features/restore/apply/targets/results.ts';
 import type { UndoneDatabase } from '../../../features/restore/apply/undo.ts';
-import { formatBytes } from '../../../features/shared/format.ts';
 import { formatCommands, formatList } from './steps.ts';
 
 export const renderPreviewTitle = ({ set }: RestorePlan): string => `${set} is valid. Nothing has been changed.`;

@@ -1,5 +1,6 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ChainPlanResult } from '../../../features/restore/chain-plan.ts';
-import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatAge, formatTable } from '../../../features/shared/format.ts';
 import { renderStart, renderSurvivors } from './apply-chain.ts';
 import { formatCommands, formatList } from './steps.ts';
 

@@ -1,5 +1,6 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import type { DrillOptions } from '../../../features/restore/drill/drill-set.ts';
-import { formatBytes, formatMilliseconds } from '../../../features/shared/format.ts';
+import { formatMilliseconds } from '../../../features/shared/format.ts';
 import type { CliContext } from '../../command.ts';
 
 const NOTE_EVERY_BYTES = 2 ** 28;

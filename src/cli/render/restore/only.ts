@@ -1,5 +1,5 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import type { ExtractResult } from '../../../features/restore/extract.ts';
-import { formatBytes } from '../../../features/shared/format.ts';
 
 export const renderExtracted = ({ set, component, file, bytes, content, unpacked, steps }: ExtractResult): string[] => [
   `${unpacked ? 'Unpacked' : 'Wrote'} ${component} of ${set} to ${file}: ${formatBytes(bytes)}, ${content}.`,

@@ -1,9 +1,10 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Comparison } from '../../../core/sets/positions.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
 import { buildIdentitiesRows } from './identities.ts';
 

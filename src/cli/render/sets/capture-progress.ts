@@ -1,9 +1,10 @@
 import { getErrorMessage } from '../../../core/errors.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { getComponentBytes } from '../../../core/sets/chunks.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureObserver } from '../../../features/backup/sets/backup.ts';
-import { formatBytes, formatSeconds } from '../../../features/shared/format.ts';
+import { formatSeconds } from '../../../features/shared/format.ts';
 import type { ProgressView } from '../progress.ts';
 
 /** Creates an observer that shows the progress of each capture in `view`. */

@@ -1,8 +1,9 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
+import { formatAge, formatTable } from '../../../features/shared/format.ts';
 import type { ListedSet, SetList } from '../../../features/status/sets/list.ts';
 
 const HEADER = ['SET', 'SLOT', 'SEALED', 'RECORDED', 'SIZE', 'REASON', 'SIGNATURE'];

@@ -1,8 +1,9 @@
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { findIdentitiesAbsence, isAbsence, isAbsenceField } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
-import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
 import { buildIdentitiesRows } from './identities.ts';
 

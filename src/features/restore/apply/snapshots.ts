@@ -27,11 +27,11 @@ import { checkReadings, type RestoredReading, type RestoreProtocol, requireReadi
 
 export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
-  readonly lookAtLog: ReadLogWindow;
+  readonly readLogWindow: ReadLogWindow;
   readonly clock: Clock;
   readonly pause: (seconds: number, signal: AbortSignal | undefined) => Promise<void>;
   /** Reads the positions of a restored database; undefined if the config does not say how to reach it. */
-  readonly ask: (
+  readonly queryPositions: (
     component: string,
     at: Endpoint,
     queries: RestoreProtocol['positions']['queries'],
@@ -109,7 +109,7 @@ export async function restoreSnapshots(plan: RestorePlan, options: SnapshotResto
 /** The state of each copy. Does all checks of a restore, and changes nothing. */
 export async function previewSnapshots(
   plan: RestorePlan,
-  options: Omit<SnapshotRestoreOptions, 'pause' | 'ask'>,
+  options: Omit<SnapshotRestoreOptions, 'pause' | 'queryPositions'>,
 ): Promise<CopyPreview[]> {
   const set = await verifyPlannedSet(plan, options);
   assertNotTooOld(plan, set, options.clock.now());
@@ -155,12 +155,12 @@ async function restoreAutoscaling(target: RdsTarget, { copies }: SnapshotRestore
   return [`${target.beside} has no storage autoscaling (${refusal}), so set it by hand: ${command}`];
 }
 
-type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'lookAtLog'>;
+type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'readLogWindow'>;
 
-async function assertSourceAvailable(target: RdsTarget, { copies, lookAtLog }: Sources): Promise<void> {
+async function assertSourceAvailable(target: RdsTarget, { copies, readLogWindow }: Sources): Promise<void> {
   if (target.log !== undefined) {
     // A restore that has begun no longer needs the log.
-    if ((await copies.find(target)) === undefined) await assertWithinLog(target, target.log, lookAtLog);
+    if ((await copies.find(target)) === undefined) await assertWithinLog(target, target.log, readLogWindow);
     return;
   }
   const { id } = target.snapshot;
@@ -173,9 +173,9 @@ async function assertSourceAvailable(target: RdsTarget, { copies, lookAtLog }: S
 async function assertWithinLog(
   { snapshot: { kind, arn } }: RdsTarget,
   { source, to }: NonNullable<RdsTarget['log']>,
-  lookAtLog: ReadLogWindow,
+  readLogWindow: ReadLogWindow,
 ): Promise<void> {
-  const window = await lookAtLog({ kind, id: source, region: arn.split(':')[3] });
+  const window = await readLogWindow({ kind, id: source, region: arn.split(':')[3] });
   if (window !== undefined && window.from <= Date.parse(to) && Date.parse(to) < window.to) return;
   const reach = window && `from ${formatIsoSeconds(window.from)} to ${formatIsoSeconds(window.to)}`;
   throw new OutsideLog(
@@ -257,7 +257,7 @@ async function checkRestoredPositions(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
   { meaning, proof }: Awaited<ReturnType<typeof verifyPlannedSet>>,
-  { ask }: SnapshotRestoreOptions,
+  { queryPositions }: SnapshotRestoreOptions,
 ): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];
   const positionsUnknown: string[] = [];
@@ -267,7 +267,7 @@ async function checkRestoredPositions(
     const isPoint = target.kind === 'rds' && target.log !== undefined;
     const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);
-    const facts = copy && (await ask(component, copy.endpoint, meaning.positions.queries));
+    const facts = copy && (await queryPositions(component, copy.endpoint, meaning.positions.queries));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
     const reading = facts === undefined ? attested : requireReading(component, role, facts, meaning);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);

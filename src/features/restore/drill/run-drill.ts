@@ -95,7 +95,7 @@ async function runSetDrill(ctx: VaultContext, request: DrillRequest, options: Co
   const run = () =>
     drillSet(node, seq, {
       ...options,
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       startServer: (spec) => startDrillServer(ctx, node, spec, request.dir),
       ...(request.onBytes && { onBytes: request.onBytes }),
       ...(start && { start }),
@@ -117,9 +117,9 @@ async function runChainDrill(
   }
   const readNewest = async () => getCanonicalRecords(await readHistory(options.vault, node)).at(-1);
   const { client, ...settings } = await resolveClientSettings(
+    ctx,
     request,
-    ctx.resolvePath('.'),
-    ctx.findConfig(),
+
     node,
     readNewest,
   );

@@ -80,7 +80,7 @@ async function readAgePolicy(
 ): Promise<ChooseSetOptions['policy']> {
   const newestValid = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
   const manifest = newestValid && (await readManifest(options.vault, node, getSeq(newestValid)));
-  return manifest === undefined ? NO_LIMIT : options.protocolNamed(manifest.value.protocol).restore;
+  return manifest === undefined ? NO_LIMIT : options.lookupProtocol(manifest.value.protocol).restore;
 }
 
 async function inspectCandidate(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {

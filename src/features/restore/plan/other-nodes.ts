@@ -41,7 +41,7 @@ export async function findNodeConflicts(
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
   const affected = listAffectedParts(configured, invariants, moved);
   if (affected.every((id) => moved.has(id))) return [];
-  const options = { ...verify, protocolNamed: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
+  const options = { ...verify, lookupProtocol: getProtocol, signal: ctx.signal, accept: [], now: ctx.clock.now() };
   const { parts, unread } = await surveyParts(ctx, configured, moved, options);
   for (const [id, why] of unread) {
     ctx.report({

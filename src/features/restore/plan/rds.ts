@@ -26,11 +26,11 @@ export const readRdsWindow: ReadLogWindow = async (source) =>
 export function createSnapshotPorts(
   ctx: Context,
   { node }: PreparedNode,
-): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
+): Pick<SnapshotRestoreOptions, 'pause' | 'queryPositions' | 'readLogWindow'> {
   return {
-    lookAtLog: readRdsWindow,
+    readLogWindow: readRdsWindow,
     pause: (seconds, signal = ctx.signal) => pause(seconds, signal),
-    ask: async (component, at, queries): Promise<Facts | undefined> => {
+    queryPositions: async (component, at, queries): Promise<Facts | undefined> => {
       const positions = node.components[ComponentName.parse(component)]?.positions;
       if (positions === undefined) return undefined;
       const source = await resolvePostgresSource(ctx, positions);

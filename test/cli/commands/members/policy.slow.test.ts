@@ -242,7 +242,6 @@ describe('the key that a template makes', () => {
       expect((await told(keyPolicy, MAY)).denied).toEqual([]);
       expect((await told(keyPolicy, MAY_NOT)).allowed).toEqual([]);
     },
-    60_000,
   );
 });
 

@@ -100,7 +100,7 @@ describe('a validator with both databases on one server in RDS', () => {
         clock: { now },
         snapshots: createSnapshotJanitor(rds.client(), 'acme'),
         policy: { keep: { keepLast: 1 }, timeZone: 'UTC' },
-        protocolNamed: getProtocol,
+        lookupProtocol: getProtocol,
       },
     );
     expect(retained).toMatchObject({ expired: ['validator/1'], snapshots: [expiring], damaged: [] });

@@ -60,7 +60,7 @@ describe('restore plan after the loss of a Region', () => {
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(folder, 'restore-bank-1.json'), 'utf8')));
     const { copies } = await restoreSnapshots(plan, {
       vault: createFolderVault(join(folder, 'second')),
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
       fencedBy: 'a test',
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
       copies: createSnapshotCopies(world.there.client()),

@@ -91,7 +91,6 @@ describeHere('backup of a validator at work', () => {
       });
       expect(result.stdout + result.stderr).not.toContain(world.secret);
     },
-    60_000,
   );
 
   test.each([
@@ -105,18 +104,14 @@ describeHere('backup of a validator at work', () => {
     ['a variable that is not set', { PARTICIPANT_DB_URL: '' }, 'SecretMissing', 2],
     ['the app’s database twice', { PARTICIPANT_DB_URL: '/validator' }, 'ConfigInvalid', 2],
     ['another part’s database', { PARTICIPANT_DB_URL: '/postgres' }, 'WrongDatabase', 1],
-  ])(
-    '%s fails the run by name, and shows no password',
-    async (_what, env, name, exit) => {
-      const url = env.PARTICIPANT_DB_URL;
-      const meant = url.startsWith('/') ? world.network.participantUrl.replace(/\/participant$/, url) : url;
-      const result = await cli(['backup', '--slot', 'bad-database'], { PARTICIPANT_DB_URL: meant });
-      expect(result.json).toMatchObject({ ok: false, error: { name } });
-      expect(result.status).toBe(exit);
-      expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
-    },
-    60_000,
-  );
+  ])('%s fails the run by name, and shows no password', async (_what, env, name, exit) => {
+    const url = env.PARTICIPANT_DB_URL;
+    const meant = url.startsWith('/') ? world.network.participantUrl.replace(/\/participant$/, url) : url;
+    const result = await cli(['backup', '--slot', 'bad-database'], { PARTICIPANT_DB_URL: meant });
+    expect(result.json).toMatchObject({ ok: false, error: { name } });
+    expect(result.status).toBe(exit);
+    expect(result.stdout + result.stderr).not.toContain('sentinel-pw');
+  });
 
   test('another participant than the registered one is refused', async () => {
     const yaml = world.yaml.replace(

@@ -87,7 +87,7 @@ const proof = async (vault: MemoryVault) => {
   const { status, sets } = await verifyVault({
     vault,
     publicKeys: [keys.publicKey],
-    protocolNamed: () => toyProtocol,
+    lookupProtocol: () => toyProtocol,
     depth: 'bytes',
   });
   return { status, codes: sets.flatMap(({ findings }) => findings.map(({ code }) => code)) };

@@ -42,7 +42,7 @@ function world(
     clock: { now },
     signer: keys.signer,
     holderGone: () => false,
-    protocolNamed: () => protocol,
+    lookupProtocol: () => protocol,
     captures: createLocalCaptures(captureOf, () => {}),
   };
   return {

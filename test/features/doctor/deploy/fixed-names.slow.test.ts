@@ -31,20 +31,16 @@ nodes:
 test.each([
   ['in the first Region', CONFIG],
   ['in a further Region', CONFIG.replace('region: eu-central-1 }', 'region: eu-central-1, regionInNames: true }')],
-])(
-  'every dashboard, role and secret with a name of its own is looked for %s',
-  (_where, text) => {
-    const config = parseForDeployment('ledgerhold.yaml', text);
-    const app = new App({ context: { [UNBUNDLED]: true } });
-    const templates = createBackupStacks(app, config).map((stack) => Template.fromStack(stack));
-    const named = (type: string, property: string): string[] =>
-      templates.flatMap((template) =>
-        Object.values(template.findResources(type)).flatMap(({ Properties }) => Properties?.[property] ?? []),
-      );
-    expect(listFixedRoleNames(config).toSorted()).toEqual(named('AWS::IAM::Role', 'RoleName').toSorted());
-    expect(listNewSecretNames(config).toSorted()).toEqual(named('AWS::SecretsManager::Secret', 'Name').toSorted());
-    expect([getFixedDashboardName(config)]).toEqual(named('AWS::CloudWatch::Dashboard', 'DashboardName'));
-    expect(listNewSecretNames(config)).toHaveLength(2);
-  },
-  60_000,
-);
+])('every dashboard, role and secret with a name of its own is looked for %s', (_where, text) => {
+  const config = parseForDeployment('ledgerhold.yaml', text);
+  const app = new App({ context: { [UNBUNDLED]: true } });
+  const templates = createBackupStacks(app, config).map((stack) => Template.fromStack(stack));
+  const named = (type: string, property: string): string[] =>
+    templates.flatMap((template) =>
+      Object.values(template.findResources(type)).flatMap(({ Properties }) => Properties?.[property] ?? []),
+    );
+  expect(listFixedRoleNames(config).toSorted()).toEqual(named('AWS::IAM::Role', 'RoleName').toSorted());
+  expect(listNewSecretNames(config).toSorted()).toEqual(named('AWS::SecretsManager::Secret', 'Name').toSorted());
+  expect([getFixedDashboardName(config)]).toEqual(named('AWS::CloudWatch::Dashboard', 'DashboardName'));
+  expect(listNewSecretNames(config)).toHaveLength(2);
+});

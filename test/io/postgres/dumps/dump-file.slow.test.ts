@@ -42,46 +42,39 @@ describeWithEveryPostgres('a dump by another tool', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test.each(MAJORS)(
-    'of PostgreSQL %i is read in every format',
-    async (major) => {
-      const server = await startThrowawayPostgres({ major });
-      const run = (program: string, ...args: string[]) => {
-        const env = { ...process.env, PGPASSWORD: server.password };
-        execFileSync(join(programsOf(major), program), args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
-      };
-      const path = (name: string) => join(folder, `${major}-${name}`);
-      try {
-        for (const role of ROLES) {
-          writeFileSync(path(`${role}.sql`), plainDump(facts[role]));
-          run('psql', server.url('postgres'), '-c', `CREATE DATABASE "the ${role}"`);
-          run('psql', server.url(`the ${role}`), '-v', 'ON_ERROR_STOP=1', '-f', path(`${role}.sql`));
-          // Large objects have files of their own.
-          run('psql', server.url(`the ${role}`), '-c', "SELECT lo_from_bytea(0, 'a picture')");
-        }
-        for (const { name, options, since = 14 } of WAYS) {
-          if (major < since) continue;
-          run('pg_dump', ...options, '-f', path(name), server.url('the participant'));
-          expect([name, await read(path(name))]).toEqual([
-            name,
-            [expect.objectContaining({ facts: facts.participant })],
-          ]);
-        }
-        run('pg_dumpall', '-f', path('all'), '-d', server.url('postgres'));
-      } finally {
-        await server.stop();
+  test.each(MAJORS)('of PostgreSQL %i is read in every format', async (major) => {
+    const server = await startThrowawayPostgres({ major });
+    const run = (program: string, ...args: string[]) => {
+      const env = { ...process.env, PGPASSWORD: server.password };
+      execFileSync(join(programsOf(major), program), args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
+    };
+    const path = (name: string) => join(folder, `${major}-${name}`);
+    try {
+      for (const role of ROLES) {
+        writeFileSync(path(`${role}.sql`), plainDump(facts[role]));
+        run('psql', server.url('postgres'), '-c', `CREATE DATABASE "the ${role}"`);
+        run('psql', server.url(`the ${role}`), '-v', 'ON_ERROR_STOP=1', '-f', path(`${role}.sql`));
+        // Large objects have files of their own.
+        run('psql', server.url(`the ${role}`), '-c', "SELECT lo_from_bytea(0, 'a picture')");
       }
-      execFileSync('xz', ['-k', path('all')]);
-      writeFileSync(path('all.gz'), gzipSync(readFileSync(path('all'))));
-      for (const name of ['all', 'all.xz', 'all.gz']) {
-        const databases = await read(path(name));
-        const found = ROLES.map((role) => databases.find(({ summary }) => summary.database === `the ${role}`)?.facts);
-        expect([name, found]).toEqual([name, ROLES.map((role) => facts[role])]);
+      for (const { name, options, since = 14 } of WAYS) {
+        if (major < since) continue;
+        run('pg_dump', ...options, '-f', path(name), server.url('the participant'));
+        expect([name, await read(path(name))]).toEqual([name, [expect.objectContaining({ facts: facts.participant })]]);
       }
-      await damaged(path);
-    },
-    120_000,
-  );
+      run('pg_dumpall', '-f', path('all'), '-d', server.url('postgres'));
+    } finally {
+      await server.stop();
+    }
+    execFileSync('xz', ['-k', path('all')]);
+    writeFileSync(path('all.gz'), gzipSync(readFileSync(path('all'))));
+    for (const name of ['all', 'all.xz', 'all.gz']) {
+      const databases = await read(path(name));
+      const found = ROLES.map((role) => databases.find(({ summary }) => summary.database === `the ${role}`)?.facts);
+      expect([name, found]).toEqual([name, ROLES.map((role) => facts[role])]);
+    }
+    await damaged(path);
+  });
 
   /** Cuts files, and removes one from a folder. */
   async function damaged(path: (name: string) => string): Promise<void> {

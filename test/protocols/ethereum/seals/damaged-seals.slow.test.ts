@@ -29,7 +29,6 @@ test.each(Object.keys(CONFIG) as Sealing[])(
     }
     expect(missed).toEqual([]);
   },
-  60_000,
 );
 
 /** Its position in a block: the fields before it have fixed lengths, about 450 bytes of them. */

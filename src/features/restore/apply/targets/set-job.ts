@@ -46,7 +46,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
   const options: ApplyOptions = {
     vault,
     publicKeys,
-    protocolNamed: createProtocolLookup(prepared.node),
+    lookupProtocol: createProtocolLookup(prepared.node),
     source: (component) => requireSource(component, sources),
     environment: ctx.childEnv,
     clock: ctx.clock,

@@ -69,7 +69,7 @@ async function planSetRestore(
   const warnings = await reportSetWarnings(ctx, { ...decided, sealedAt: to ?? decided.sealedAt }, ctx, vault, identity);
   const plan = { ...decided, partOf: NETWORK_PLAN_FILE, foreseen: await runPreflight(ctx, decided, verified) };
   const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
-  const { restore } = getSetPolicy(ctx, node).protocolNamed(decided.protocol);
+  const { restore } = getSetPolicy(ctx, node).lookupProtocol(decided.protocol);
   const until = toInstant(getUsableDeadline(to ?? getCaptureStart(verified), restore));
   const { apply, approve } = formatApplyCommands(ctx, ctx.config, plan, join(folder, file), identity);
   return {

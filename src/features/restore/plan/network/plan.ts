@@ -36,7 +36,7 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
   const vault = withReadCache(await ctx.openVault());
   const publicKeys = await ctx.readTrustedKeys();
   if (publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingKeyError();
-  const options = { vault, publicKeys, protocolNamed: getProtocol, signal: ctx.signal, accept, now };
+  const options = { vault, publicKeys, lookupProtocol: getProtocol, signal: ctx.signal, accept, now };
   const chosen = await chooseNetworkStates(ctx, request, options);
   const { configured, decisions, fits } = chosen;
 

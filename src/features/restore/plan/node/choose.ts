@@ -37,7 +37,7 @@ export async function chooseNodeSet(
   { vault, now, earlier }: ChoiceOptions,
 ): Promise<NodeChoice> {
   const { accept = [], only } = request;
-  const verify = { vault, publicKeys: await ctx.readTrustedKeys(), protocolNamed: getProtocol, signal: ctx.signal };
+  const verify = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   if (verify.publicKeys.length === 0 && !accept.includes('unproven')) throw createMissingKeyError();
   const set = request.set === undefined ? undefined : (await findSet(vault, request.set, request.node)).id;
   const node = set?.split('/')[0] ?? (await resolveSetNode(vault, request.node));

@@ -87,7 +87,7 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
     ...(await reportSetWarnings(ctx, { ...plan, sealedAt: at ?? plan.sealedAt }, configured, vault, identity)),
   );
   await writePlan(ctx.resolvePath(file), plan);
-  const { restore: policy } = getSetPolicy(configured, plan.node).protocolNamed(plan.protocol);
+  const { restore: policy } = getSetPolicy(configured, plan.node).lookupProtocol(plan.protocol);
   return {
     plan,
     names,

@@ -43,5 +43,8 @@ export async function reportSetWarnings(
 /** What the config says about sets to restore: how old they may be, and where the databases are. */
 export function getSetPolicy(ctx: LoadedConfig | undefined, name: string) {
   const { nodes, aws } = ctx?.config ?? {};
-  return { protocolNamed: createProtocolLookup(nodes?.find((each) => each.name === name)), ...(aws && { place: aws }) };
+  return {
+    lookupProtocol: createProtocolLookup(nodes?.find((each) => each.name === name)),
+    ...(aws && { place: aws }),
+  };
 }

@@ -98,7 +98,7 @@ async function compareWithOthers(
     const verify = {
       vault: withReadCache(vault),
       publicKeys: await ctx.readTrustedKeys(),
-      protocolNamed: getProtocol,
+      lookupProtocol: getProtocol,
     };
     const options = { ...verify, signal: ctx.signal, accept: [], now: ctx.clock.now() };
     const conflicts = await findNodeConflicts(ctx, choices, verify);
