@@ -11,7 +11,7 @@ import { createKeccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBlockStream } from '../src/protocols/ethereum/export-range.ts';
 import { type ChainNode, openChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import { storeArtifact } from '../src/vault/artifact.ts';
-import { type ToyChain, toyChain } from '../test/support/chain/writer.ts';
+import { buildToyChain, type ToyChain } from '../test/support/chain/writer.ts';
 import type { BenchResult } from './result.ts';
 
 /** The test chains: approximate payload bytes per block, and the number of blocks. */
@@ -62,7 +62,7 @@ export async function run(): Promise<BenchResult> {
 }
 
 const buildChain = (payload: number, count: number): Promise<ToyChain> =>
-  toyChain(
+  buildToyChain(
     Array.from({ length: count }, () => (payload === 0 ? {} : { transactions: [new Uint8Array(payload).fill(2)] })),
   );
 

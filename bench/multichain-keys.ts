@@ -8,7 +8,7 @@ import { generateAgeIdentity } from '../src/io/age.ts';
 import { createKeyFile } from '../src/local/key-file-signer.ts';
 import { makeNetwork } from '../test/fakes/multichain/network.ts';
 import { startNode } from '../test/fakes/multichain/node.ts';
-import { bodyOf, serve } from '../test/support/loopback.ts';
+import { readRequestBody, serve } from '../test/support/loopback.ts';
 import type { BenchResult } from './result.ts';
 
 const ADDRESSES = 5_000;
@@ -23,7 +23,7 @@ export async function run(): Promise<BenchResult> {
   await using node = await startNode({ chain, password: PASSWORD });
   for (const key of keys) node.put({ address: key.address, key, label: '' });
   await using slow = await serve(async (request, response) => {
-    const body = await bodyOf(request);
+    const body = await readRequestBody(request);
     const calls: unknown = JSON.parse(body);
     await sleep(ANSWER_MS * (Array.isArray(calls) ? calls.length : 1));
     const upstream = await fetch(node.origin, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });

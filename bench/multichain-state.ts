@@ -66,8 +66,8 @@ export async function run(): Promise<BenchResult> {
 
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
 async function measureReplicaDowntime(): Promise<string> {
-  const { replicaWorld } = await import('../test/support/replica.ts');
-  await using world = await replicaWorld(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
+  const { startReplicaFixture } = await import('../test/support/replica.ts');
+  await using world = await startReplicaFixture(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
   const { set } = await world.json('backup');
   const { signed } = (await world.json('show', String(set))) as { signed: { facts: Record<string, string> } };
   const { 'state.secondsStopped': stopped, 'state.secondsCopied': copied } = signed.facts;

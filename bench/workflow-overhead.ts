@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createBackupRuntime } from '../src/features/backup/runtime/backup.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
-import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
 
@@ -14,20 +14,20 @@ export async function run(): Promise<BenchResult> {
   const definition: unknown = JSON.parse(
     readFileSync(join(import.meta.dirname, '../dist/workflows/backup.asl.json'), 'utf8'),
   );
-  const world = { vault: new MemoryVault(), keys: newKeys(), protocol: toyProtocol };
+  const world = { vault: new MemoryVault(), keys: generateKeys(), protocol: toyProtocol };
   const ours: number[] = [];
   const peer: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     peer.push(
       await measureSeconds(async () => {
-        const steps = toySteps(world, toyRun(`bare-${round}`));
+        const steps = createToySteps(world, buildToyRun(`bare-${round}`));
         await steps.claim();
         await steps.capture();
         await steps.seal();
       }),
     );
-    const slot = toyRun(`engine-${round}`);
-    const { ports } = toySteps(world, slot);
+    const slot = buildToyRun(`engine-${round}`);
+    const { ports } = createToySteps(world, slot);
     const captures = { ...ports.captures, stop: async () => {} };
     ours.push(
       await measureSeconds(() =>

@@ -12,13 +12,15 @@ export async function loadDrillTargets(
   vault: Vault,
   node: string,
   seq: number,
-  place: DrillNetwork,
+  drillNetwork: DrillNetwork,
 ): Promise<RdsTarget[]> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isReference));
   const artifacts = [...new Map(cited.map((artifact) => [artifact.key, artifact])).values()];
   return Promise.all(
-    artifacts.map(async (artifact) => buildDrillTarget(await readSnapshotReference(vault, artifact), place, sha256)),
+    artifacts.map(async (artifact) =>
+      buildDrillTarget(await readSnapshotReference(vault, artifact), drillNetwork, sha256),
+    ),
   );
 }

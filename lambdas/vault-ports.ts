@@ -27,9 +27,9 @@ export const buildVaultOptions = ({
   }),
 });
 
-/** `holderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */
+/** `isHolderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */
 export const createVaultPorts = (env: VaultEnv): LeasePorts => ({
   vault: createS3Vault(buildVaultOptions(env)),
   clock,
-  holderGone: () => false,
+  isHolderGone: () => false,
 });

@@ -5,8 +5,8 @@ import type { Config } from '../src/config/schema.ts';
 export class NetworkStack extends Stack {
   /** `env` defaults to the account and Region in the config's `aws` section. */
   constructor(app: App, { network, aws }: Config, name: string, description: string, env?: Environment) {
-    const place = env ?? (aws && { account: aws.account, region: aws.region });
-    super(app, name, { description, terminationProtection: true, ...(place && { env: place }) });
+    const stackEnv = env ?? (aws && { account: aws.account, region: aws.region });
+    super(app, name, { description, terminationProtection: true, ...(stackEnv && { env: stackEnv }) });
     const tags = { ...aws?.tags, network, 'managed-by': 'ledgerhold' };
     for (const [key, value] of Object.entries(tags)) Tags.of(this).add(key, value);
   }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { Failure, REFUSALS, ROUTES, type Route } from '../src/core/members/api.ts';
+import { API_ERROR_STATUSES, Failure, ROUTES, type Route } from '../src/core/members/api.ts';
 import { MemberId } from '../src/core/members/members.ts';
 import { NodeName } from '../src/core/names.ts';
 
@@ -37,7 +37,7 @@ export function buildOpenApi(): object {
 }
 
 const formatErrorList = (): string =>
-  Object.entries({ ...REFUSALS, MemberActRefused: 409, TooManyActs: 429, NotAnswered: '500 or 503' })
+  Object.entries({ ...API_ERROR_STATUSES, MemberActRefused: 409, TooManyActs: 429, NotAnswered: '500 or 503' })
     .map(([name, status]) => `${name} (${status})`)
     .join(', ');
 

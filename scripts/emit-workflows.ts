@@ -19,8 +19,8 @@ export function buildWorkflowDefinitions() {
   const backup = new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('any'), captures: {} });
   const { workflow, steps, storage } = backup;
   const retention = new Retention(stack, 'Retention', storage, { keep: {}, timeZone: 'UTC' });
-  const place = { bucket: 'any', prefix: '', account: '222222222222', region: 'eu-west-1' };
-  const second = new SecondVault(stack, 'SecondVault', { storage, place });
+  const location = { bucket: 'any', prefix: '', account: '222222222222', region: 'eu-west-1' };
+  const second = new SecondVault(stack, 'SecondVault', { storage, place: location });
   const node = { name: 'any', url: 'https://any.example.com' };
   const chain = { client: 'geth', agreement: 'all', compression: 'none' } as const;
   const access = buildChainAccess(

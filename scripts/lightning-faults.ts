@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { FaultyLife } from '../test/fakes/lightning/faults.ts';
+import { FaultSimulation } from '../test/fakes/lightning/faults.ts';
 
 /** Number of faults injected into one node, before its state is restored and the next run begins. */
 const FAULTS_PER_RUN = 200;
@@ -24,12 +24,12 @@ const isHarmed = (counts: Readonly<Record<string, number>> = {}) => Object.value
 
 let seed = Number(values.seed);
 for (let remaining = Number(values.times); remaining > 0; remaining -= FAULTS_PER_RUN, seed += 1) {
-  const life = await FaultyLife.live(seed, Math.min(FAULTS_PER_RUN, remaining), values.careless);
-  add(faults, life.faults);
-  add(harm, { ...life.harm });
-  total.changes += life.changes;
-  total.restores += life.restores;
-  if (isHarmed({ ...life.harm })) process.stderr.write(`seed ${seed}: ${JSON.stringify(life.harm)}\n`);
+  const run = await FaultSimulation.live(seed, Math.min(FAULTS_PER_RUN, remaining), values.careless);
+  add(faults, run.faults);
+  add(harm, { ...run.harm });
+  total.changes += run.changes;
+  total.restores += run.restores;
+  if (isHarmed({ ...run.harm })) process.stderr.write(`seed ${seed}: ${JSON.stringify(run.harm)}\n`);
 }
 process.stdout.write(`${JSON.stringify(total, undefined, 2)}\n`);
 process.exitCode = isHarmed(harm) ? 1 : 0;

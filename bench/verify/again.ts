@@ -13,8 +13,8 @@ import { updateMember } from '../../src/vault/members/members.ts';
 import { verifySinceCheckpoint } from '../../src/vault/verify/checkpoint.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../test/fakes/memory-vault.ts';
-import { keptHere } from '../../test/support/checkpoints.ts';
-import { newToySigner, ToyHistory } from '../../test/support/members/toy-deliveries.ts';
+import { createMemoryCheckpoints } from '../../test/support/checkpoints.ts';
+import { createToySigner, ToyHistory } from '../../test/support/members/toy-deliveries.ts';
 import type { BenchResult } from '../result.ts';
 
 const RUNS = 3000;
@@ -36,7 +36,7 @@ export async function run(): Promise<BenchResult> {
       mkdirSync(dirname(join(folder, key)), { recursive: true });
       writeFileSync(join(folder, key), body);
     }
-    const checkpoints = keptHere(() => NOW);
+    const checkpoints = createMemoryCheckpoints(() => NOW);
     const measureVerify = async (): Promise<{ readonly seconds: number; readonly isSince: boolean }> => {
       const began = performance.now();
       const cpu = process.cpuUsage();
@@ -78,7 +78,7 @@ async function buildFilledVault(): Promise<{
   readonly publicKey: string;
 }> {
   const vault = new MemoryVault();
-  const signer = newToySigner();
+  const signer = createToySigner();
   const publicKey = await signer.publicKeyPem();
   const registry = { vault, clock: { now: () => NOW }, network: NETWORK, by: 'a benchmark' };
   const members: Member[] = [];

@@ -8,7 +8,7 @@ import { noEncryption } from '../../src/io/no-encryption.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
-import { newKeys, toyProtocol, toyRun, toySteps } from '../../test/support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
 
 const MEGABYTES = 512;
@@ -19,7 +19,7 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-bytes-'));
   try {
     const vault = createFolderVault(folder);
-    const keys = newKeys();
+    const keys = generateKeys();
     const { key } = await sealLargeSet(vault, keys);
     const ours: number[] = [];
     const peer: number[] = [];
@@ -41,8 +41,8 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-async function sealLargeSet(vault: ReturnType<typeof createFolderVault>, keys: ReturnType<typeof newKeys>) {
-  const steps = toySteps({ vault, keys }, toyRun('large'));
+async function sealLargeSet(vault: ReturnType<typeof createFolderVault>, keys: ReturnType<typeof generateKeys>) {
+  const steps = createToySteps({ vault, keys }, buildToyRun('large'));
   await steps.claim();
   const options = { content: 'toy', compress: 'none', encryption: noEncryption, context: {} } as const;
   const artifact = await storeArtifact(vault, 'sets/toy-1/runs/large/1/large.bin', generateRandomBlocks(), options);

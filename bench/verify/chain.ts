@@ -8,7 +8,7 @@ import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
 import { findItemEnd, getPayloadStart } from '../../src/protocols/ethereum/blocks/rlp.ts';
 import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
-import { toyChain, toyTransactions } from '../../test/support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../test/support/chain/writer.ts';
 import type { BenchResult } from '../result.ts';
 
 /** Mainnet's first thousand blocks, as Besu's tests have them. */
@@ -68,8 +68,8 @@ async function writeRepeatedFiles(folder: string, name: string, bytes: Uint8Arra
 }
 
 async function buildLargeBlocks(): Promise<Uint8Array> {
-  const block = { transactions: toyTransactions(LARGE.transactions, LARGE.bytes) };
-  return Buffer.concat((await toyChain(Array.from({ length: LARGE.blocks }, () => block))).blocks);
+  const block = { transactions: buildToyTransactions(LARGE.transactions, LARGE.bytes) };
+  return Buffer.concat((await buildToyChain(Array.from({ length: LARGE.blocks }, () => block))).blocks);
 }
 
 /** Measures blocks and megabytes verified per second, including thread startup. */

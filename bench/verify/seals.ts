@@ -10,7 +10,7 @@ import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts'
 import type { RecoverKey } from '../../src/protocols/ethereum/seals/recover-key.ts';
 import { loadWasmKeyRecovery } from '../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
-import { members, sealedChain } from '../../test/support/chain/sealed-chain.ts';
+import { buildSealedChain, createMembers } from '../../test/support/chain/sealed-chain.ts';
 import type { BenchResult } from '../result.ts';
 
 const VALIDATORS = 4;
@@ -26,8 +26,8 @@ const MIN_RATIO = 15;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-seals-'));
   try {
-    const validators = await members(VALIDATORS);
-    const blocks = await sealedChain(Array.from({ length: BLOCKS }, () => ({ protocol: 'qbft', validators })));
+    const validators = await createMembers(VALIDATORS);
+    const blocks = await buildSealedChain(Array.from({ length: BLOCKS }, () => ({ protocol: 'qbft', validators })));
     const files = Array.from({ length: availableParallelism() }, (_, n) => join(folder, `${n}.rlp`));
     for (const file of files) writeFileSync(file, Buffer.concat(Array.from({ length: TIMES }, () => blocks).flat()));
     const one: number[] = [];

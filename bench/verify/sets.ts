@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../test/fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol } from '../../test/support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../test/support/sets/toy-sets.ts';
 import type { BenchResult } from '../result.ts';
 
 const SETS = 500;
@@ -14,9 +14,9 @@ const LIMIT_SECONDS = 3;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-sets-'));
   try {
-    const world = { vault: new MemoryVault(), keys: newKeys() };
+    const world = { vault: new MemoryVault(), keys: generateKeys() };
     const files = [] as string[];
-    for (let n = 0; n < SETS; n++) await backupToy(world, `slot-${n}`);
+    for (let n = 0; n < SETS; n++) await runToyBackup(world, `slot-${n}`);
     for (const [key, body] of world.vault.objects) {
       const file = join(folder, key);
       mkdirSync(dirname(file), { recursive: true });

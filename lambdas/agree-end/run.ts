@@ -1,12 +1,12 @@
 import type { ChainAgreement } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { findEnd } from '../../src/vault/chain/find-end.ts';
+import { findExportEnd } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
 import { putObservations } from '../../src/vault/chain/observations.ts';
 import { requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocument } from '../../src/vault/documents.ts';
 import { getAgreementKey } from '../../src/vault/layout.ts';
-import { assertHeld } from '../../src/vault/leases.ts';
+import { assertLeaseHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 
@@ -15,14 +15,14 @@ export async function run(
   ports: ChainPorts,
 ): Promise<OutputOf<typeof agreeEnd>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertHeld(ports, attempt);
+  await assertLeaseHeld(ports, attempt);
   // A retried call reuses the end block that the first call agreed on.
   const existing = await readAgreement(ports.vault, attempt);
   if (existing !== undefined) return toOutput(existing.value);
   const { network, node, slot } = run;
-  const { observed, ...found } = await findEnd(ports.vault, node, await ports.openChain(node), ports.signal);
+  const { observed, ...found } = await findExportEnd(ports.vault, node, await ports.openChain(node), ports.signal);
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
-  await assertHeld(ports, attempt);
+  await assertLeaseHeld(ports, attempt);
   // Store the observations first: a retried call returns as soon as it finds the agreement.
   await putObservations(ports.vault, { network, node, slot, fence }, observed);
   // If a concurrent call of this attempt stored its agreement first, that agreement wins.

@@ -3,7 +3,7 @@ import type { Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { checkOrDegrade } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, deliverAll } from '../../src/vault/members/deliver.ts';
-import { isDamage } from '../../src/vault/members/deliverables.ts';
+import { isDamageError } from '../../src/vault/members/deliverables.ts';
 import { readMember, wasChangedByOthers } from '../../src/vault/members/members.ts';
 import { readBackMember } from '../../src/vault/members/read-back-member.ts';
 import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
@@ -61,7 +61,7 @@ async function needsDelivery({ vault, clock }: DeliverMemberPorts, id: string): 
 async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
   const { ends, failures } = await deliverAll(ports, [member], { until, concurrency: COPY_CONCURRENCY });
   const [end] = ends;
-  const internalErrors = failures.filter((error) => end === undefined || !isDamage(error));
+  const internalErrors = failures.filter((error) => end === undefined || !isDamageError(error));
   if (internalErrors.length > 0) throw internalErrors[0];
   if (end === undefined) throw new TypeError('a delivery to one member has one end');
   const { outcome, objects, fault } = end;

@@ -49,16 +49,17 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
 
 /** If two drills of the same node run concurrently, the one that started later fails with `DrillRunning`. */
 async function assertNoEarlierDrill(node: string, holder: string, { executions }: DrillBeginPorts): Promise<void> {
-  const own = await executions.describe(holder);
+  const ownExecution = await executions.describe(holder);
   for (const id of await executions.listRunning()) {
     if (id === holder) continue;
     const other = await executions.describe(id);
     const { asked } = (other?.input ?? {}) as { readonly asked?: unknown };
     const drilled = DrillRequest.safeParse(asked).data?.node;
     if (other?.status !== 'running' || drilled !== node) continue;
-    const theirs = other.startedAt.getTime();
-    const ours = own?.startedAt.getTime() ?? Number.POSITIVE_INFINITY;
-    if (theirs < ours || (theirs === ours && id < holder)) throw new DrillRunning(node, id);
+    const otherStartedAt = other.startedAt.getTime();
+    const ownStartedAt = ownExecution?.startedAt.getTime() ?? Number.POSITIVE_INFINITY;
+    if (otherStartedAt < ownStartedAt || (otherStartedAt === ownStartedAt && id < holder))
+      throw new DrillRunning(node, id);
   }
 }
 

@@ -9,7 +9,7 @@ import {
 } from '../../src/core/sets/positions.ts';
 import { isReference, parseReferenceComponent } from '../../src/core/snapshots/janitor.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { type StoredManifest, toAttestedPosition } from '../../src/vault/manifests.ts';
+import { type StoredManifest, toRecordedPosition } from '../../src/vault/manifests.ts';
 import type { SetStatus } from '../../src/vault/sets/status.ts';
 import type { DrillStepResult } from '../drill-results.ts';
 
@@ -81,7 +81,7 @@ export function compareReadings(
 ): DrillStepResult {
   const mismatches: string[] = [];
   const readings = set.manifest.value.components.map((part): ComponentReading => {
-    const { inSnapshot: _, ...captured } = toAttestedPosition(part, set.receipts.get(part.component));
+    const { inSnapshot: _, ...captured } = toRecordedPosition(part, set.receipts.get(part.component));
     const now = read.find(({ component }) => component === part.component)?.reading;
     if (now === undefined) return captured;
     if (now.status === 'refused') {

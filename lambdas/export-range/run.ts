@@ -23,7 +23,7 @@ import { openChainFile } from '../../src/vault/chain/file.ts';
 import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
 import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
-import { assertHeld } from '../../src/vault/leases.ts';
+import { assertLeaseHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
 
@@ -44,12 +44,12 @@ export async function run(
   ports: ExportPorts,
 ): Promise<OutputOf<typeof exportRange>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  await assertHeld(ports, attempt);
+  await assertLeaseHeld(ports, attempt);
   const { value: agreement } = await requireAgreement(ports.vault, attempt);
   const source = await ports.openChain(run.node);
   const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
   const found = await findOrStoreFile(expected, agreement, source, ports);
-  await assertHeld(ports, attempt);
+  await assertLeaseHeld(ports, attempt);
   await writeChainRecord(found, agreement, source, ports);
   const { file, adopted } = found;
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
@@ -181,8 +181,8 @@ async function writeChainRecord(
   const key = getRecordKey(node, file.name);
   const { won } = await putDocument(vault, key, value);
   if (won) return;
-  const there = await readDocument(vault, key, ChainRecord);
-  if (there?.value.file.sha256 === file.sha256) return;
+  const existing = await readDocument(vault, key, ChainRecord);
+  if (existing?.value.file.sha256 === file.sha256) return;
   const remedy = 'Find out who else writes to this vault. A run at another slot exports the blocks again.';
   throw new HistoryDamaged(`${key} does not match the file ${getChainFileKey(node, file.name)}`, remedy);
 }

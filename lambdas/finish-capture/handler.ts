@@ -1,6 +1,6 @@
 import { combineCaptureTrackers } from '../../src/aws/sets/deployed-captures.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createDeployedCaptureEnds } from '../capture-ends.ts';
+import { createDeployedCaptureTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { finishCapture } from './contract.ts';
@@ -10,6 +10,6 @@ export const handler = serve(finishCapture, run, (env) => {
   const ports = createVaultPorts(env);
   return {
     ...ports,
-    captures: combineCaptureTrackers(createDeployedCaptureEnds({ ...ports, rds: createRdsClient() })),
+    captures: combineCaptureTrackers(createDeployedCaptureTrackers({ ...ports, rds: createRdsClient() })),
   };
 });

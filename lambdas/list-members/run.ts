@@ -6,7 +6,7 @@ import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { isDamage } from '../../src/vault/members/deliverables.ts';
+import { isDamageError } from '../../src/vault/members/deliverables.ts';
 import { readMember, readMembers } from '../../src/vault/members/members.ts';
 import { type MemberSummary, readMemberSummaries } from '../../src/vault/members/status.ts';
 import type { listMembers } from './contract.ts';
@@ -36,7 +36,7 @@ export async function run(
   _: InputOf<typeof listMembers>,
   ports: ListMembersPorts,
 ): Promise<OutputOf<typeof listMembers>> {
-  const { vault, clock, journal, serves, listBusyMembers: atWork } = ports;
+  const { vault, clock, journal, serves, listBusyMembers } = ports;
   const { members: all, unreadable } = await readMembers(vault);
   const members = all.filter(({ value }) => ports.isOff?.(value) !== true);
   const { statuses, damaged } = await readMemberSummaries(
@@ -47,7 +47,7 @@ export async function run(
   // Members whose receipts cannot be read count as suspended, and do not stop the others.
   const unknown = [...unreadable, ...damaged];
   for (const { id, fault } of unknown) journal.failure('unreadable', { member: id }, fault);
-  const busy = await atWork();
+  const busy = await listBusyMembers();
   const now = clock.now();
   const counts = { MEMBER_SUSPENDED: unknown.length, MEMBER_LAGS: 0, BACKFILL_STALLED: 0 };
   const measured: MeasuredMember[] = [];
@@ -63,7 +63,7 @@ export async function run(
     }
   }
   writeAlarmCounts(ports, counts);
-  for (const figures of measureLaggingMembers(measured, now)) writeMemberMetrics(ports, figures);
+  for (const metrics of measureLaggingMembers(measured, now)) writeMemberMetrics(ports, metrics);
   const served = statuses.filter(({ member }) => serves(member));
   const candidates = served.filter((status) => needsDelivery(status, now)).map(({ member }) => member.member);
   const ended = await waitForFinishedMembers(
@@ -84,11 +84,11 @@ function needsDelivery({ member, chains, readBack }: MemberSummary, now: Date): 
 /** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
 async function waitForFinishedMembers(
   members: readonly MemberId[],
-  { listBusyMembers: atWork, wait }: ListMembersPorts,
+  { listBusyMembers, wait }: ListMembersPorts,
 ): Promise<MemberId[]> {
   if (members.length === 0) return [];
   await wait(EXECUTION_END_DELAY_MS);
-  const still = await atWork();
+  const still = await listBusyMembers();
   return members.filter((member) => !still.has(member));
 }
 
@@ -100,7 +100,7 @@ async function listStillPendingMembers(
 ): Promise<MemberId[]> {
   const read = (id: MemberId) =>
     readMember(vault, id).catch((error: unknown) => {
-      if (!isDamage(error)) throw error;
+      if (!isDamageError(error)) throw error;
       return undefined;
     });
   const members = (await Promise.all(ids.map(read))).flatMap((found) => found?.value ?? []).filter(serves);
@@ -114,11 +114,11 @@ function writeAlarmCounts({ gauges, network }: ListMembersPorts, counts: Readonl
   gauges.set('BackfillsStalled', counts['BACKFILL_STALLED'] ?? 0, { network });
 }
 
-function writeMemberMetrics({ gauges, network }: ListMembersPorts, { member, ...figures }: MemberMetrics): void {
+function writeMemberMetrics({ gauges, network }: ListMembersPorts, { member, ...metrics }: MemberMetrics): void {
   const of = { network, member };
-  gauges.set('MemberLag', figures.lagSeconds, of);
-  gauges.set('MemberLagBlocks', figures.lagBlocks, of);
-  gauges.set('MemberFiles', figures.files, of);
-  gauges.set('MemberBytes', figures.bytes, of);
-  gauges.set('MemberProgress', figures.percent, of);
+  gauges.set('MemberLag', metrics.lagSeconds, of);
+  gauges.set('MemberLagBlocks', metrics.lagBlocks, of);
+  gauges.set('MemberFiles', metrics.files, of);
+  gauges.set('MemberBytes', metrics.bytes, of);
+  gauges.set('MemberProgress', metrics.percent, of);
 }

@@ -9,10 +9,10 @@ import { wantsChainFiles } from '../../src/core/members/delivery.ts';
 import type { BucketDestination } from '../../src/core/members/destination.ts';
 import {
   isCheckWanted,
+  MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
   type MemberFault,
-  SUSPENDED_BY_HAND,
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
 import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
@@ -91,8 +91,8 @@ async function openRateLimitedRegistry({ id, by }: Call, { vault, clock, network
   return registry;
 }
 
-async function applyMemberAction(call: Call, ports: ApiPorts, act: MemberAction): Promise<MemberView> {
-  return toMemberView((await updateMember(await openRateLimitedRegistry(call, ports), call.id, act)).value);
+async function applyMemberAction(call: Call, ports: ApiPorts, action: MemberAction): Promise<MemberView> {
+  return toMemberView((await updateMember(await openRateLimitedRegistry(call, ports), call.id, action)).value);
 }
 
 function toMemberView(member: Member): MemberView {
@@ -116,7 +116,7 @@ function toMemberView(member: Member): MemberView {
 
 /** If the operator gave no reason for a suspension, the message has their login and host. Members must not see it. */
 const redactOperatorLogin = (fault: MemberFault): MemberFault =>
-  fault.name === SUSPENDED_BY_HAND && /^suspended by \S+@\S+$/.test(fault.message)
+  fault.name === MANUAL_SUSPENSION_FAULT && /^suspended by \S+@\S+$/.test(fault.message)
     ? { ...fault, message: 'suspended by the operator' }
     : fault;
 
@@ -135,7 +135,7 @@ const toReadBackView = ({ seq, at, day, whole, objects, bytes, unread, fault, pr
 /** A new registration ends a suspension, unless the operator ordered it. Throws `ApiRefused`. */
 function assertNotSuspendedByOperator(before: Member | undefined): void {
   if (before !== undefined && isBarredFromRejoining(before)) throw createMemberRemovedError(before.member);
-  if (before?.state !== 'suspended' || before.fault?.name !== SUSPENDED_BY_HAND) return;
+  if (before?.state !== 'suspended' || before.fault?.name !== MANUAL_SUSPENSION_FAULT) return;
   throw new ApiRefused(
     'SuspendedByOperator',
     redactOperatorLogin(before.fault).message,

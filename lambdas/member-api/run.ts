@@ -4,9 +4,9 @@ import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import { tryParseJson } from '../../src/core/json.ts';
 import {
+  API_ERROR_STATUSES,
   ApiRefused,
   MAX_REQUEST_BODY_BYTES,
-  REFUSALS,
   ROUTES,
   type Route,
   type RouteId,
@@ -122,7 +122,7 @@ const UNAVAILABLE_ERROR = {
 };
 
 function getHttpStatus(error: unknown): 400 | 403 | 404 | 409 | 413 | 429 | 500 | 503 {
-  if (error instanceof ApiRefused) return REFUSALS[error.name];
+  if (error instanceof ApiRefused) return API_ERROR_STATUSES[error.name];
   if (error instanceof TooManyActs) return 429;
   if (error instanceof MemberActRefused) return 409;
   return error instanceof VaultUnavailable ? 503 : 500;

@@ -1,7 +1,7 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { combineCaptureTrackers } from '../../src/aws/sets/deployed-captures.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createDeployedCaptureEnds } from '../capture-ends.ts';
+import { createDeployedCaptureTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { pollCapture } from './contract.ts';
@@ -11,6 +11,6 @@ const logger = new Logger({ serviceName: 'poll-capture' });
 
 export const handler = serve(pollCapture, run, (env) => {
   const ports = createVaultPorts(env);
-  const captures = combineCaptureTrackers(createDeployedCaptureEnds({ ...ports, rds: createRdsClient() }));
+  const captures = combineCaptureTrackers(createDeployedCaptureTrackers({ ...ports, rds: createRdsClient() }));
   return { ...ports, captures, warn: (message, facts) => logger.warn(message, facts) };
 });

@@ -13,14 +13,14 @@ export interface PreflightPorts {
 
 export async function run(
   { run: { node } }: InputOf<typeof preflight>,
-  { getSources: sourcesOf, inspectSource: look, fetchQuotas: quotas }: PreflightPorts,
+  { getSources, inspectSource, fetchQuotas }: PreflightPorts,
 ): Promise<OutputOf<typeof preflight>> {
-  const sources = sourcesOf(node).map(toRdsRef);
+  const sources = getSources(node).map(toRdsRef);
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
-  for (const { kind, id } of sources) await look(kind, id).catch(rethrowUnlessBusy);
+  for (const { kind, id } of sources) await inspectSource(kind, id).catch(rethrowUnlessBusy);
   const count = (of: SnapshotKind) => sources.filter(({ kind }) => kind === of).length;
-  assertSnapshotQuotaAvailable(node, { instance: count('instance'), cluster: count('cluster') }, await quotas());
+  assertSnapshotQuotaAvailable(node, { instance: count('instance'), cluster: count('cluster') }, await fetchQuotas());
   return { snapshots: sources.length };
 }
 

@@ -10,7 +10,7 @@ import { HISTORY } from '../../src/vault/chain/history.ts';
 import { listPendingRecords, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { type SealHistoryPorts, sealHistory } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
-import { assertHeld, endLease, readLatestLease } from '../../src/vault/leases.ts';
+import { assertLeaseHeld, endLease, readLatestLease } from '../../src/vault/leases.ts';
 import { findSlotManifest } from '../../src/vault/manifest-log.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import { type TriggerDeliveryPorts, triggerDelivery } from '../trigger-delivery.ts';
@@ -26,7 +26,7 @@ export async function run(
   const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
   const sealed = await findSlotManifest(ports.vault, HISTORY, run, since);
   if (sealed !== undefined) return toOutput(sealed);
-  await assertHeld(ports, attempt);
+  await assertLeaseHeld(ports, attempt);
   const agreement = await requireAgreement(ports.vault, attempt);
   const records = await listPendingRecords(ports.vault, agreement.value);
   await assertNoReorg(agreement.value, records, ports);

@@ -7,7 +7,7 @@ import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts'
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
-import { createAttestingCaptureEnds } from '../capture-ends.ts';
+import { createPredecessorTrackers } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startCapture } from './contract.ts';
@@ -17,7 +17,7 @@ import { createDeployedSource } from './sources.ts';
 export const handler = serve(startCapture, run, (env) => {
   const ports = createVaultPorts(env);
   const sources = CaptureSources.parse(JSON.parse(env.CAPTURES));
-  const places = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
+  const placements = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
   const kms = new KMSClient();
   const ecs = new ECSClient();
   const deps = {
@@ -33,8 +33,9 @@ export const handler = serve(startCapture, run, (env) => {
     ...ports,
     lookupProtocol: getProtocolOrdering,
     captures: createDeployedCaptures({
-      ends: createAttestingCaptureEnds(deps),
-      sourceOf: (node, component) => createDeployedSource(sources[node]?.[component], { ...deps, place: places[node] }),
+      ends: createPredecessorTrackers(deps),
+      findSource: (node, component) =>
+        createDeployedSource(sources[node]?.[component], { ...deps, place: placements[node] }),
     }),
   };
 });

@@ -8,7 +8,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
 import { getReceiptKey, getRunPrefix } from '../../src/vault/layout.ts';
-import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
+import { assertLeaseHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import { readBackupGuard } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
 
@@ -21,7 +21,7 @@ export async function run(
   { ticket, components }: InputOf<typeof startCapture>,
   ports: StartCapturePorts,
 ): Promise<OutputOf<typeof startCapture>> {
-  await assertHeld(ports, ticket);
+  await assertLeaseHeld(ports, ticket);
   const predecessors = await requireFinishedPredecessors(ticket, components, ports);
   const order = { ...ticket, predecessors, prefix: getRunPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;

@@ -38,8 +38,8 @@ export function createDeployedSource(source: CaptureSource | undefined, deps: Ca
   const at = getIdentitiesEndpoint(identities);
   const take = async (store: Store, order: CaptureOrder) => {
     const secretId = getIdentitiesSecretName(order.network, order.node);
-    return withSecretCopy(secretId, order, deps.secrets, store, (both) =>
-      captureNodeIdentities(identities, deps, both, order),
+    return withSecretCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
+      captureNodeIdentities(identities, deps, storeWithSecretCopy, order),
     );
   };
   return createLambdaSource({ kind: 'identities', at, take }, deps);
@@ -48,8 +48,8 @@ export function createDeployedSource(source: CaptureSource | undefined, deps: Ca
 function createFetchedSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
   const take = async (store: Store, order: CaptureOrder) => {
     const secretId = getComponentSecretName(order.network, order.node, order.component);
-    return withSecretCopy(secretId, order, deps.secrets, store, (both) =>
-      captureFetchedComponent(source, deps, both, order),
+    return withSecretCopy(secretId, order, deps.secrets, store, (storeWithSecretCopy) =>
+      captureFetchedComponent(source, deps, storeWithSecretCopy, order),
     );
   };
   return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
@@ -66,7 +66,9 @@ function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: Capture
   const at = formatDumpAddress(source);
   const { database } = source;
   // A source without `start` fails the run with an error saying that the database is unreachable from here.
-  return place === undefined ? { kind: 'postgres', at } : createDumpTaskSource({ at, database, place }, { ecs, clock });
+  return place === undefined
+    ? { kind: 'postgres', at }
+    : createDumpTaskSource({ at, database, placement: place }, { ecs, clock });
 }
 
 async function captureNodeIdentities(

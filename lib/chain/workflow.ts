@@ -61,7 +61,7 @@ export class ChainWorkflow extends Construct {
 }
 
 function createStates(scope: Construct, steps: ChainSteps) {
-  const { run: asked, claimChainSlot, planRanges, failure } = runState;
+  const { run: requestedRun, claimChainSlot, planRanges, failure } = runState;
   const { run, fence } = claimChainSlot;
   const claimed = { input: { run, fence }, retries: [VAULT_RETRY, NODE_RESTART_RETRY] } as const;
   const exported = steps.exportRange.task('Export a file', {
@@ -70,7 +70,7 @@ function createStates(scope: Construct, steps: ChainSteps) {
   });
   return {
     claim: steps.claimChainSlot.task('Claim the slot', {
-      input: { run: asked, holder: executionId },
+      input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
     branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimChainSlot.outcome, 'taken')),

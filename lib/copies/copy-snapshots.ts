@@ -20,10 +20,10 @@ import type { SecondPlace } from './second-vault-location.ts';
  * the second account it uses that account's own role.
  */
 export class CopySnapshots extends StepLambda<typeof copySnapshots> {
-  constructor(scope: Construct, storage: Storage, place: SecondPlace) {
+  constructor(scope: Construct, storage: Storage, location: SecondPlace) {
     const { network, namedRegion } = storage;
     const { partition } = Stack.of(scope);
-    const { bucket, prefix, account, region } = place;
+    const { bucket, prefix, account, region } = location;
     const keeper = `arn:${partition}:iam::${account}:role/${getSnapshotKeeperRoleName(network, namedRegion)}`;
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
@@ -50,7 +50,7 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
           actions: ['sts:AssumeRole'],
           resources: [keeper],
         });
-        allowSecondVault(role, place, {
+        allowSecondVault(role, location, {
           because: 'It writes into the second vault where the copy of a snapshot is, and nothing else.',
           actions: ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'],
           keys: COPY_RECORDS_PATTERN,

@@ -11,7 +11,7 @@ import type { SecondPlace } from './second-vault-location.ts';
 
 /** Copies the vault to the second vault. Only this role may read artifacts, and it can write only to that bucket. */
 export class CopyVault extends StepLambda<typeof copyVault> {
-  constructor(scope: Construct, storage: Storage, place: SecondPlace) {
+  constructor(scope: Construct, storage: Storage, location: SecondPlace) {
     super(scope, 'CopyVault', {
       step: copyVault,
       roleName: getSecondVaultRoleName(storage.network, storage.namedRegion),
@@ -20,16 +20,16 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       memoryMiB: 1769,
       environment: {
         ...storage.lockingEnvironment,
-        SECOND_BUCKET: place.bucket,
-        SECOND_PREFIX: place.prefix,
-        SECOND_ACCOUNT: place.account,
-        SECOND_REGION: place.region,
+        SECOND_BUCKET: location.bucket,
+        SECOND_PREFIX: location.prefix,
+        SECOND_ACCOUNT: location.account,
+        SECOND_REGION: location.region,
       },
       grant: (role) => {
         storage.grantRead(role, ['*']);
         allowSecondVault(
           role,
-          place,
+          location,
           {
             because:
               'It adds objects to the second vault, and compares existing ones. The bucket refuses to overwrite.',

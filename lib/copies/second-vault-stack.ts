@@ -45,9 +45,9 @@ export class SecondVaultStack extends NetworkStack {
     from: Pick<SnapshotOrigin, 'account' | 'region'>,
   ) {
     const { network } = config;
-    const named = getRegionForNames(config);
+    const regionInNames = getRegionForNames(config);
     const what = `Ledgerhold: second vault of ${network}`;
-    super(app, config, getSecondStackName(network, named), what, { account, region });
+    super(app, config, getSecondStackName(network, regionInNames), what, { account, region });
     const buildRoleArn = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
@@ -57,7 +57,7 @@ export class SecondVaultStack extends NetworkStack {
       existing: retained?.key,
       description: 'encrypts the second vault and its copies of RDS snapshots. IF IT IS DELETED, ALL OF THEM ARE LOST.',
       // The first account uses the alias, because it cannot know the key's id.
-      alias: getSecondVaultKeyAlias(network, named),
+      alias: getSecondVaultKeyAlias(network, regionInNames),
     });
     const where = { key: this.key, prefix, name: bucket };
     this.bucket =
@@ -68,27 +68,27 @@ export class SecondVaultStack extends NetworkStack {
     allowWriter(this.bucket, this.key, {
       name: 'Filler',
       account: from.account,
-      roleArn: buildRoleArn(getSecondVaultRoleName(network, named)),
+      roleArn: buildRoleArn(getSecondVaultRoleName(network, regionInNames)),
       objects: { sid: 'AddsAndReads', actions: [...write, 's3:AbortMultipartUpload'], keys: `${prefix}*` },
     });
     allowWriter(this.bucket, this.key, {
       name: 'Teller',
       account: from.account,
-      roleArn: buildRoleArn(getSecondSnapshotsRoleName(network, named)),
+      roleArn: buildRoleArn(getSecondSnapshotsRoleName(network, regionInNames)),
       objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
     });
     denyDeletion(this.bucket, from.account, account);
-    this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: named });
+    this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: regionInNames });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }
 }
 
 /** Undefined if the config has no second vault on AWS. */
 export function createSecondVaultStack(app: App, config: Config): SecondVaultStack | undefined {
-  const place = getSecondVaultLocation(config);
-  if (place === undefined || config.aws === undefined) return undefined;
+  const location = getSecondVaultLocation(config);
+  if (location === undefined || config.aws === undefined) return undefined;
   const { account, region } = config.aws;
-  return new SecondVaultStack(app, config, place, { account, region });
+  return new SecondVaultStack(app, config, location, { account, region });
 }
 
 /**

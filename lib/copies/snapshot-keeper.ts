@@ -41,9 +41,11 @@ export function createSnapshotCopyRole(scope: Construct, key: Key, origin: Snaps
 }
 
 function allowSnapshotCopying(role: Role, { network, account, region }: SnapshotOrigin): void {
-  const { partition, account: own, region: here } = Stack.of(role);
+  const { partition, account: secondAccount, region: secondRegion } = Stack.of(role);
   const kinds = ['snapshot', 'cluster-snapshot'] as const;
-  const copies = kinds.map((kind) => `arn:${partition}:rds:${here}:${own}:${kind}:${getSnapshotCopyPattern(network)}`);
+  const copies = kinds.map(
+    (kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:${getSnapshotCopyPattern(network)}`,
+  );
   const sources = kinds.map(
     (kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`,
   );
@@ -58,7 +60,7 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
     resources: copies,
     conditions: { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } },
   });
-  const any = ['db', 'cluster'].map((kind) => `arn:${partition}:rds:${here}:${own}:${kind}:*`);
+  const any = ['db', 'cluster'].map((kind) => `arn:${partition}:rds:${secondRegion}:${secondAccount}:${kind}:*`);
   allow(role, {
     because: 'It looks how far a copy is. RDS also needs the right to the database, which is not in this account.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
@@ -73,11 +75,11 @@ function allowSnapshotCopying(role: Role, { network, account, region }: Snapshot
 
 /** RDS uses both keys with its caller's permissions: the source's to decrypt, the second vault's to encrypt. */
 function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
-  const { partition, region: here } = Stack.of(role);
+  const { partition, region: secondRegion } = Stack.of(role);
   const sourceKeys = `arn:${partition}:kms:${region}:${account}:key/*`;
   const listRdsEndpoints = (...regions: string[]) =>
     [...new Set(regions)].map((each) => buildViaServicePattern('rds', each));
-  const viaRds = { StringLike: { 'kms:ViaService': listRdsEndpoints(region, here) } };
+  const viaRds = { StringLike: { 'kms:ViaService': listRdsEndpoints(region, secondRegion) } };
   allow(role, {
     because: 'RDS decrypts a shared snapshot with its key. The key’s policy in the first account must allow it too.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom'],

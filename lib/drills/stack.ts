@@ -11,13 +11,13 @@ import { Drills } from './drills.ts';
 export class DrillStack extends NetworkStack {
   readonly drills: Drills;
 
-  constructor(app: App, config: Config, place: { readonly storage: Storage; readonly watch: Watch }) {
+  constructor(app: App, config: Config, shared: { readonly storage: Storage; readonly watch: Watch }) {
     const { network, aws } = config;
     super(app, config, getStackName(network, 'Drills'), `Ledgerhold: drills of ${network}`);
-    const { keyArn } = place.storage.envelopeKey;
+    const { keyArn } = shared.storage.envelopeKey;
     // Export the key even if unused: CloudFormation cannot remove an export while a deployed stack still imports it.
-    if (Token.isUnresolved(keyArn)) Stack.of(place.storage).exportValue(keyArn);
+    if (Token.isUnresolved(keyArn)) Stack.of(shared.storage).exportValue(keyArn);
     const { every: everyDays = 0, open: decrypts = false } = aws?.drills ?? {};
-    this.drills = new Drills(this, 'Drills', { ...place, nodes: getDrilledNodes(config), everyDays, decrypts });
+    this.drills = new Drills(this, 'Drills', { ...shared, nodes: getDrilledNodes(config), everyDays, decrypts });
   }
 }

@@ -15,11 +15,11 @@ export const hasMembers = ({ members = [] }: Pick<Config, 'members'>): boolean =
 export class DeliveryStack extends NetworkStack {
   readonly delivery: Delivery;
 
-  constructor(app: App, config: Config, place: { readonly storage: Storage; readonly watch: Watch }) {
+  constructor(app: App, config: Config, shared: { readonly storage: Storage; readonly watch: Watch }) {
     const { network } = config;
     super(app, config, getStackName(network, 'Delivery'), `Ledgerhold: deliveries to the members of ${network}`);
     this.delivery = new Delivery(this, 'Delivery', {
-      ...place,
+      ...shared,
       accounts: getMemberAccounts(config),
       off: listDisabledMembers(config),
     });

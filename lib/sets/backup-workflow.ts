@@ -91,13 +91,13 @@ export class BackupWorkflow extends Construct {
 }
 
 function createStates(scope: Construct, steps: BackupSteps) {
-  const { run: asked, claimSlot, sealManifest, failure } = runState;
+  const { run: requestedRun, claimSlot, sealManifest, failure } = runState;
   const { run, fence } = claimSlot;
   const { ticket, components, startCapture, pollCapture } = captureState;
   const { handle } = startCapture;
   return {
     claim: steps.claimSlot.task('Claim the slot', {
-      input: { run: asked, holder: executionId },
+      input: { run: requestedRun, holder: executionId },
       retries: [VAULT_RETRY],
     }),
     branchOnClaim: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),

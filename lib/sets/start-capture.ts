@@ -82,8 +82,8 @@ export class StartCapture extends StepLambda<typeof startCapture> {
 /** The sources do not fit into a Lambda's environment. */
 export const CapturesTooLarge = defineError('CapturesTooLarge', 'usage');
 
-function encodeCapturesForEnv(network: string, captures: CaptureSources, places?: DumpPlacements): string {
-  const size = computeCaptureEnvironmentBytes(network, captures, places);
+function encodeCapturesForEnv(network: string, captures: CaptureSources, placements?: DumpPlacements): string {
+  const size = computeCaptureEnvironmentBytes(network, captures, placements);
   if (size <= ENVIRONMENT_LIMIT) return JSON.stringify(captures);
   throw new CapturesTooLarge(
     `with the sources of all captures a Lambda's environment has ${size} bytes, and AWS allows ${ENVIRONMENT_LIMIT}`,

@@ -55,13 +55,13 @@ export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
 export function findOrderProblems({ nodes }: { readonly nodes: readonly AnyNode[] }, sourceMap: SourceMap): Problem[] {
   const names = nodes.map(({ name }) => name);
-  const taken = getPayloadNodes({ nodes }).map(({ name }) => name);
+  const reservedNames = getPayloadNodes({ nodes }).map(({ name }) => name);
   return nodes.flatMap((node, index) => {
     const path = ['nodes', index];
-    const twice = names.indexOf(node.name) < index;
+    const isDuplicate = names.indexOf(node.name) < index;
     return [
-      ...(twice ? [createProblem([...path, 'name'], 'another node has this name', sourceMap)] : []),
-      ...(taken.includes(node.name)
+      ...(isDuplicate ? [createProblem([...path, 'name'], 'another node has this name', sourceMap)] : []),
+      ...(reservedNames.includes(node.name)
         ? [createProblem([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', sourceMap)]
         : []),
       ...(isSetNode(node)
@@ -95,8 +95,8 @@ function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Prob
     .map(([role, { holds }]) =>
       createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap),
     );
-  const wrong = [...findTopologyProblems(components, protocol), ...findQuiesceProblems(node, path)].map((each) =>
-    createProblem(each.path, each.message, sourceMap),
+  const topologyProblems = [...findTopologyProblems(components, protocol), ...findQuiesceProblems(node, path)].map(
+    (each) => createProblem(each.path, each.message, sourceMap),
   );
   return [
     ...(conflict === undefined
@@ -107,7 +107,7 @@ function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Prob
           }),
         ]),
     ...missing,
-    ...wrong,
+    ...topologyProblems,
   ];
 }
 

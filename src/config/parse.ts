@@ -29,9 +29,9 @@ export class ConfigInvalid extends LedgerholdError {
 
 /** `file:line:column path: message (it says value; did you mean nearest?)`. */
 export function formatProblem({ file, line, column, path, value, message, nearest }: Problem): string {
-  const says = value === undefined ? [] : [`it says ${value}`];
-  const meant = nearest === undefined ? [] : [`did you mean ${nearest}?`];
-  const hints = [...says, ...meant].join('; ');
+  const valueHint = value === undefined ? [] : [`it says ${value}`];
+  const suggestion = nearest === undefined ? [] : [`did you mean ${nearest}?`];
+  const hints = [...valueHint, ...suggestion].join('; ');
   return `${file}:${line}:${column} ${path === '' ? '' : `${path}: `}${message}${hints === '' ? '' : ` (${hints})`}`;
 }
 

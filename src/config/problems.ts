@@ -38,14 +38,14 @@ export const createProblem = (path: Path, message: string, sourceMap: SourceMap,
 
 function locateFinding({ path, message, candidates, word, atKey }: Finding, sourceMap: SourceMap): Problem {
   const value = atKey === true ? undefined : sourceMap.formatValue(path);
-  const meant = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
+  const suggestion = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
   return {
     file: sourceMap.file,
     ...sourceMap.locate(path, atKey === true),
     path: formatPath(path),
     ...(value === undefined ? {} : { value }),
     message: candidates === undefined ? message : `${message}; ${formatChoices(candidates)}`,
-    ...(meant === undefined ? {} : { nearest: meant }),
+    ...(suggestion === undefined ? {} : { nearest: suggestion }),
   };
 }
 

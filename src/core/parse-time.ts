@@ -24,9 +24,9 @@ export function parseUserTime(text: string, timeZone: string): ParsedTime {
   if (zone !== undefined)
     return { instant: new Date(midnight + (seconds - parseUtcOffset(zone)) * 1000 + milliseconds) };
   const dayNumber = createCalendar('UTC').getDayNumber(new Date(midnight));
-  const { getDayStart: startOf, findInstants: instantsAt } = createCalendar(timeZone);
-  if (hour === undefined) return { instant: startOf(dayNumber) };
-  const [instant, another] = instantsAt(dayNumber, seconds);
+  const { getDayStart, findInstants } = createCalendar(timeZone);
+  if (hour === undefined) return { instant: getDayStart(dayNumber) };
+  const [instant, another] = findInstants(dayNumber, seconds);
   if (instant === undefined) return { wrong: `the clocks of ${timeZone} skip ${text}` };
   if (another !== undefined) {
     const [first, second] = [instant, another].map((each) => text + formatUtcOffset(midnight + seconds * 1000, each));

@@ -72,14 +72,14 @@ export async function runInWorkerThreads<Task, Result>(
 function runTask<Task, Result>(
   worker: Worker,
   task: Task,
-  { signal, onProgress, toError: errorOf }: PoolOptions<Task, Result>,
+  { signal, onProgress, toError }: PoolOptions<Task, Result>,
 ): Promise<Result> {
   const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const onAbort = () => reject(signal.reason as Error);
   const onMessage = (message: WorkerMessage<Result>) => {
     if ('progress' in message) onProgress(task, message.progress);
     else if ('result' in message) resolve(message.result);
-    else reject(errorOf(task, message.failed));
+    else reject(toError(task, message.failed));
   };
   const onExit = () => reject(new Error('a worker thread ended without an answer'));
   signal.addEventListener('abort', onAbort);

@@ -4,7 +4,7 @@ const MAX_SPARE_BUFFERS = 16;
 const spare: Buffer[] = [];
 
 /** Lends a buffer of 1 MiB, and reuses it afterwards: a new one for each file costs much garbage collection. */
-export async function withBlock<T>(work: (block: Buffer) => Promise<T>): Promise<T> {
+export async function withPooledBuffer<T>(work: (block: Buffer) => Promise<T>): Promise<T> {
   const block = spare.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
   try {
     return await work(block);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import type { Sha256 } from '../core/names.ts';
 import { splitIntoBlocks } from '../vault/blocks.ts';
-import { withBlock } from './block-buffers.ts';
+import { withPooledBuffer } from './block-buffers.ts';
 import { translateDiskErrors } from './disk-errors.ts';
 import type { FolderTree } from './folder-tree.ts';
 
@@ -13,8 +13,8 @@ const SYNC_INTERVAL_BYTES = 32 * 1024 * 1024;
 export const createHashingWriter =
   (tree: FolderTree, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) =>
   (file: FileHandle): Promise<{ readonly size: number; readonly sha256: Sha256 }> =>
-    withBlock((even) =>
-      withBlock((odd) => writeAndHash(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))),
+    withPooledBuffer((even) =>
+      withPooledBuffer((odd) => writeAndHash(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))),
     );
 
 /** Writes one block while the next is produced, so that the disk and the body's filters do not wait for each other. */

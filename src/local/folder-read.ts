@@ -11,9 +11,9 @@ import { type FolderTree, NOT_FOUND_CODES, resolveKeyPath, toFileStats } from '.
 /** Large enough that the cost of the system call does not matter. */
 const BLOCK_BYTES = 1024 * 1024;
 /** Never waits for the writer of a pipe, and never follows a symbolic link out of the vault. */
-const READ = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-export async function* read(tree: FolderTree, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+export async function* readObject(tree: FolderTree, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
   const { file, stats } = await openObject(tree, key);
   try {
     const { from, to } = clampRange(stats.size, range);
@@ -26,7 +26,8 @@ export async function* read(tree: FolderTree, key: string, range?: ByteRange): A
 /** The caller must close the file. Rejects with `NoSuchKey`. */
 export async function openObject(tree: FolderTree, key: string): Promise<{ file: FileHandle; stats: Stats }> {
   const path = await resolveKeyPath(tree, key);
-  const file = path === undefined ? undefined : await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, open(path, READ));
+  const file =
+    path === undefined ? undefined : await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, open(path, READ_FLAGS));
   if (path === undefined || file === undefined) throw new NoSuchKey(key);
   try {
     const stats = toFileStats(path, await translateDiskErrors(tree.root, file.stat()));
@@ -48,7 +49,7 @@ async function* readRange(tree: FolderTree, file: FileHandle, from: number, to: 
   }
 }
 
-export async function stat(tree: FolderTree, key: string): Promise<StoredObject | undefined> {
+export async function statObject(tree: FolderTree, key: string): Promise<StoredObject | undefined> {
   const path = await resolveKeyPath(tree, key);
   return path === undefined ? undefined : statFile(tree, path, key);
 }
@@ -59,12 +60,12 @@ async function statFile(tree: FolderTree, path: string, key: string): Promise<St
   return file === undefined ? undefined : { key, size: file.size, modifiedAt: file.mtime };
 }
 
-export async function* list(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
+export async function* listObjects(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
   checkPrefix(prefix);
   // Any name below the prefix will do: `resolveKeyPath` rejects symbolic links among its parent folders.
   if ((await resolveKeyPath(tree, `${prefix}x`)) === undefined) return;
   const query = { tree, prefix, after: startAfter };
-  yield* walk(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
+  yield* walkEntries(query, await listFolderEntries(query, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
 }
 
 interface ListQuery {
@@ -80,14 +81,14 @@ type Entry = StoredObject | string;
  * Lists objects depth first, holding one folder's entries per level in memory. Ignores names that are not valid keys.
  * Rejects at links and devices.
  */
-async function* walk(query: ListQuery, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
+async function* walkEntries(query: ListQuery, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
   const expandEntry = async (entry: Entry) => {
     if (typeof entry !== 'string') return entry;
     return entry.endsWith('/') ? listFolderEntries(query, entry) : statListedKey(query, entry);
   };
   // Many callers need only the first object.
   for await (const found of mapInPages(entries, expandEntry, 1)) {
-    if (Array.isArray(found)) yield* walk(query, found);
+    if (Array.isArray(found)) yield* walkEntries(query, found);
     else if (found !== undefined) yield found;
   }
 }

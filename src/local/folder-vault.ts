@@ -6,7 +6,7 @@ import { readSmallObject } from '../vault/get-small.ts';
 import { UNFINISHED } from '../vault/keys.ts';
 import { ignoreErrorCodes } from './disk-errors.ts';
 import { createHashingWriter } from './folder-fill.ts';
-import { list, read, stat } from './folder-read.ts';
+import { listObjects, readObject, statObject } from './folder-read.ts';
 import { createFolderTree, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, syncTreeFolder } from './folder-tree.ts';
 import { storeOnce } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
@@ -27,10 +27,10 @@ export function createTreeVault(tree: FolderTree): Vault {
       if (written === undefined) throw new KeyTaken(key);
       return { key, ...written };
     },
-    get: (key, limit) => readSmallObject((at) => read(tree, at), key, limit),
-    read: (key, range) => read(tree, key, range),
-    stat: (key) => stat(tree, key),
-    list: (prefix, startAfter) => list(tree, prefix, startAfter),
+    get: (key, limit) => readSmallObject((at) => readObject(tree, at), key, limit),
+    read: (key, range) => readObject(tree, key, range),
+    stat: (key) => statObject(tree, key),
+    list: (prefix, startAfter) => listObjects(tree, prefix, startAfter),
   };
 }
 
@@ -38,8 +38,8 @@ export function createTreeVault(tree: FolderTree): Vault {
 export function createFolderJanitor(path: string): VaultJanitor {
   const tree = createFolderTree(path);
   return {
-    remove: (key) => remove(tree, key),
-    sweepUnfinished: (before) => sweep(tree, before),
+    remove: (key) => removeObject(tree, key),
+    sweepUnfinished: (before) => removeAbandonedTempFiles(tree, before),
   };
 }
 
@@ -47,9 +47,9 @@ async function* toByteStream(body: Uint8Array): AsyncGenerator<Uint8Array> {
   yield body;
 }
 
-async function remove(tree: FolderTree, key: string): Promise<boolean> {
+async function removeObject(tree: FolderTree, key: string): Promise<boolean> {
   const path = await resolveKeyPath(tree, key);
-  if (path === undefined || (await stat(tree, key)) === undefined) return false;
+  if (path === undefined || (await statObject(tree, key)) === undefined) return false;
   const removed = await ignoreErrorCodes(
     tree.root,
     NOT_FOUND_CODES,
@@ -60,7 +60,7 @@ async function remove(tree: FolderTree, key: string): Promise<boolean> {
   return true;
 }
 
-async function sweep(tree: FolderTree, before: Date): Promise<number> {
+async function removeAbandonedTempFiles(tree: FolderTree, before: Date): Promise<number> {
   const folder = join(tree.root, UNFINISHED);
   let swept = 0;
   for (const name of (await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, readdir(folder))) ?? []) {

@@ -28,11 +28,11 @@ export async function storeOnce<T extends object>(
   key: string,
   fill: ContentWriter<T>,
 ): Promise<T | undefined> {
-  if (await isTaken(tree, key)) return undefined;
+  if (await isKeyTaken(tree, key)) return undefined;
   const { temporary, file } = await createTemporaryFile(tree);
   try {
     const filled = await fill(file, temporary);
-    return (await publish(tree, file, temporary, key)) ? filled : undefined;
+    return (await linkIntoPlace(tree, file, temporary, key)) ? filled : undefined;
   } finally {
     await translateDiskErrors(tree.root, file.close());
     await ignoreErrorCodes(tree.root, ['ENOENT'], unlink(temporary));
@@ -52,7 +52,7 @@ async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: strin
 }
 
 /** Whether an object exists under the key. Throws `InvalidKey` if the key is a folder. */
-async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
+async function isKeyTaken(tree: FolderTree, key: string): Promise<boolean> {
   checkKey(key);
   // Most keys do not exist, so check for symbolic links only if the path does.
   const found = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(join(tree.root, key)));
@@ -64,7 +64,7 @@ async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
 }
 
 /** Links a finished file to its key's path. Resolves to false if another writer was first. */
-async function publish(tree: FolderTree, file: FileHandle, temporary: string, key: string): Promise<boolean> {
+async function linkIntoPlace(tree: FolderTree, file: FileHandle, temporary: string, key: string): Promise<boolean> {
   const path = await ensureKeyFolder(tree, key);
   const linked = await ignoreErrorCodes(
     tree.root,
@@ -72,8 +72,8 @@ async function publish(tree: FolderTree, file: FileHandle, temporary: string, ke
     link(temporary, path).then(() => true),
   );
   // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
-  const ours = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;
-  if (ours) await syncTreeFolder(tree, dirname(path));
-  else await isTaken(tree, key);
-  return ours;
+  const isOurLink = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;
+  if (isOurLink) await syncTreeFolder(tree, dirname(path));
+  else await isKeyTaken(tree, key);
+  return isOurLink;
 }

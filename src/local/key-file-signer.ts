@@ -44,7 +44,8 @@ async function readPrivateKeyFile(path: string): Promise<string> {
     const { mode, size } = stats;
     if (stats.isDirectory()) throw new KeyFileUnusable(path, 'it is a folder');
     // On Windows the mode does not say who may read.
-    if (isExposed(stats, process.getuid?.()) && process.platform !== 'win32') throw new KeyFileExposed(path, mode);
+    if (isAccessibleToOthers(stats, process.getuid?.()) && process.platform !== 'win32')
+      throw new KeyFileExposed(path, mode);
     if (size > MAX_PEM_BYTES) throw new KeyFileUnusable(path, `it has ${size} bytes, more than a key`);
     return decodeText(await file.readFile());
   } finally {
@@ -57,7 +58,10 @@ async function readPrivateKeyFile(path: string): Promise<string> {
  * owns: Kubernetes mounts a Secret that way for a pod's `fsGroup`, and the pod cannot change it. `user` is this
  * process's uid.
  */
-export function isExposed({ mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>, user: number | undefined): boolean {
+export function isAccessibleToOthers(
+  { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
+  user: number | undefined,
+): boolean {
   const isForGroup = uid === 0 && (user !== 0 || gid !== 0);
   return (mode & (isForGroup ? 0o037 : 0o077)) !== 0;
 }

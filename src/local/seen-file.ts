@@ -24,7 +24,7 @@ const POLL_MS = 20;
  * Reads the manifests that the last verification saw. Undefined if there is no file. Rejects with `SeenUnreadable`, or
  * with `UnknownFormat` if a newer version wrote it.
  */
-export async function readSeen(path: string): Promise<Seen | undefined> {
+export async function readSeenFile(path: string): Promise<Seen | undefined> {
   try {
     return parseDocument(path, await readBounded(path), Seen);
   } catch (error) {
@@ -54,7 +54,7 @@ async function readBounded(path: string): Promise<Uint8Array> {
  * Replaces the content with the result of `change`; undefined changes nothing. Atomic, also after a crash, and locked: no
  * writer overwrites what another one has added. Rejects with `SeenUnreadable` or `SeenNotKept`.
  */
-export async function updateSeen(
+export async function updateSeenFile(
   path: string,
   change: (current: Seen | undefined) => Seen | undefined,
   timeoutMs = LOCK_TIMEOUT_MS,
@@ -64,7 +64,7 @@ export async function updateSeen(
   const file = await translateWriteErrors(path, acquireLock(path, lock, timeoutMs));
   let isRenamed = false;
   try {
-    const changed = change(await readSeen(target));
+    const changed = change(await readSeenFile(target));
     if (changed === undefined) return;
     await translateWriteErrors(path, writeAndSync(file, toCanonicalBytes(changed)));
     await translateWriteErrors(path, rename(lock, target));

@@ -82,7 +82,7 @@ export interface LocalFetchPorts extends FetchPorts {
   snapshot?(volume: Volume): Promise<VolumeFile & { readonly content: string }>;
   /** Like `store`, for an artifact of any size, in bounded memory. */
   storeChunks(
-    pieces: Iterable<ArtifactChunk>,
+    chunks: Iterable<ArtifactChunk>,
     form: { readonly name: string; readonly content: string },
   ): Promise<Artifact>;
   /**

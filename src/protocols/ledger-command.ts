@@ -16,7 +16,10 @@ export interface LedgerCommand<Node, Ports extends LedgerCommandPorts = LedgerCo
   readonly options?: readonly LedgerCommandOption[];
   run(node: Node, ports: Ports): Promise<LedgerCommandResult>;
   /** Returns reasons, from earlier runs of this command, not to restore the set. One sentence each. */
-  readonly checkRestore?: (set: Manifest, records: Pick<LedgerRecords, 'read' | 'names'>) => Promise<readonly string[]>;
+  readonly checkRestore?: (
+    set: Manifest,
+    records: Pick<LedgerRecords, 'read' | 'listNames'>,
+  ) => Promise<readonly string[]>;
 }
 
 export interface LedgerCommandOption {
@@ -35,9 +38,9 @@ export interface LedgerCommandPorts extends NodePorts {
   /** The user and host running the command. */
   readonly person: string;
   /** Formats a `ledgerhold` command to paste, with the current config option. The arguments are already quoted. */
-  readonly formatCommand: (words: string) => string;
+  readonly formatCommand: (args: string) => string;
   /** Undefined if there is no set, or none that can be read. */
-  newestSet(): Promise<Manifest | undefined>;
+  findNewestSet(): Promise<Manifest | undefined>;
   /**
    * Opens a component from the newest good set that has it, or from the set of `--set`. Encrypted ones need `--identity`.
    * `--public-key` replaces the config's keys. Nothing is decrypted until the bytes are read.
@@ -51,7 +54,7 @@ export interface LedgerCommandPorts extends NodePorts {
   /** Reads a file that the user named, and returns its absolute path too. */
   readUserFile(path: string, maxBytes: number): Promise<{ readonly path: string; readonly bytes: Buffer }>;
   /** The absolute path for a new file. Rejects with `FileExists`. */
-  newFile(path: string): Promise<string>;
+  resolveNewFilePath(path: string): Promise<string>;
   /** Writes a new file that only its owner can read. Atomic. */
   writeSecret(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void>;
   readonly records: LedgerRecords;

@@ -19,7 +19,7 @@ export interface LedgerRecords {
   /** Like `read`. Rejects with `RecordUntrusted` unless a trusted key has signed the document. */
   readSigned<S extends z.ZodType>(name: string, schema: S): Promise<z.infer<S> | undefined>;
   /** Names of all objects in a folder (`a/b/`), in ascending order. Those of documents end in `.json`. */
-  names(folder: string): Promise<readonly string[]>;
+  listNames(folder: string): Promise<readonly string[]>;
   /** Compresses, encrypts and stores a stream of any length, in bounded memory. If it throws, nothing is stored. */
   store(name: string, bytes: AsyncIterable<Uint8Array>, content: string): Promise<Artifact>;
   /**

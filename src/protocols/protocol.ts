@@ -55,7 +55,7 @@ export interface Wait {
   readonly seconds: number;
   readonly queries: readonly FactQuery[];
   /** How far the component has got for each of its sources, in microseconds since 1970. Throws `PositionUnclear`. */
-  reached(facts: Facts): readonly { readonly source: string; readonly value: string }[];
+  readProgress(facts: Facts): readonly { readonly source: string; readonly value: string }[];
 }
 
 /** A ledger, mostly as data. `order` and `laws` use roles. A component's name is its role, unless it has a `role`. */

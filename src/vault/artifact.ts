@@ -10,17 +10,17 @@ import { createCompressor, createDecompressor } from './compression.ts';
 import { parseDocument } from './documents.ts';
 import { throttleStream } from './throttle.ts';
 
-const ANOTHER_SET = 'Use another set; `ledgerhold verify --all` says which are good.';
+const USE_ANOTHER_SET_REMEDY = 'Use another set; `ledgerhold verify --all` says which are good.';
 
 /** The stored object differs from its receipt. */
 export const ArtifactDamaged = defineError(
   'ArtifactDamaged',
   'violation',
-  (key: string, why: string, { remedy = ANOTHER_SET, ...options }: ErrorOptions & { remedy?: string } = {}) => [
-    `artifact ${key} is damaged: ${why}`,
-    remedy,
-    options,
-  ],
+  (
+    key: string,
+    why: string,
+    { remedy = USE_ANOTHER_SET_REMEDY, ...options }: ErrorOptions & { remedy?: string } = {},
+  ) => [`artifact ${key} is damaged: ${why}`, remedy, options],
 );
 
 /** An encrypted artifact cannot be opened without an identity. */

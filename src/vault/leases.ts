@@ -20,10 +20,10 @@ export interface LeasePorts {
   readonly vault: Vault;
   readonly clock: Clock;
   /** True only if the holder's process has certainly ended. */
-  readonly holderGone: (holder: string) => boolean;
+  readonly isHolderGone: (holder: string) => boolean;
 }
 
-type Term = Omit<Lease, 'check' | 'node' | 'slot' | 'n'>;
+type LeaseFields = Omit<Lease, 'check' | 'node' | 'slot' | 'n'>;
 
 /** Rejects with `NotADocument` if the lease is damaged, or does not belong to its key. */
 export async function readLease(vault: Vault, key: string): Promise<Document<Lease> | undefined> {
@@ -75,7 +75,7 @@ export async function claimSlotLease<M extends ManifestFields>(
     if (latest?.value.state === 'held' && latest.value.holder === holder) {
       return { outcome: 'taken', fence: latest.value.fence, why: 'ours already' };
     }
-    const decision: SlotDecision = decideSlot(false, latest?.value, ports.clock.now(), ports.holderGone);
+    const decision: SlotDecision = decideSlot(false, latest?.value, ports.clock.now(), ports.isHolderGone);
     if (decision.outcome === 'running') return decision;
     if (decision.outcome === 'sealed') throw createLostManifestError(node, slot);
     const newestManifest = await readHeadManifest(ports.vault, log, node);
@@ -88,7 +88,7 @@ export async function claimSlotLease<M extends ManifestFields>(
 }
 
 /** Call this before every effect of a run. Rejects with `StaleFence` if the attempt no longer has the slot. */
-export async function assertHeld(ports: LeasePorts, attempt: Attempt): Promise<void> {
+export async function assertLeaseHeld(ports: LeasePorts, attempt: Attempt): Promise<void> {
   const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
   if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') {
     throw createStaleFenceError(attempt, latest?.value);
@@ -97,7 +97,7 @@ export async function assertHeld(ports: LeasePorts, attempt: Attempt): Promise<v
   const renewed = buildHeldLease(ports, latest.value);
   const { won } = await putLease(ports.vault, attempt, latest, renewed);
   // A parallel capture of the same run may have renewed the lease first. Only another fence means that we lost it.
-  if (!won) await assertHeld(ports, attempt);
+  if (!won) await assertLeaseHeld(ports, attempt);
 }
 
 /** Ends the lease. Does nothing if this attempt no longer holds it. */
@@ -110,7 +110,7 @@ export async function endLease(
   for (;;) {
     const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
     if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') return;
-    const lease: Term = { ...buildHeldLease(ports, latest.value), state, ...(error && { error }) };
+    const lease: LeaseFields = { ...buildHeldLease(ports, latest.value), state, ...(error && { error }) };
     if ((await putLease(ports.vault, attempt, latest, lease)).won) return;
   }
 }
@@ -134,7 +134,7 @@ export async function recordRefusal(
 function buildHeldLease(
   ports: LeasePorts,
   { fence, head, holder }: { fence: number; head: number; holder: string },
-): Term {
+): LeaseFields {
   const now = ports.clock.now();
   return {
     format: 'ledgerhold/lease/1',
@@ -167,11 +167,11 @@ function putLease(
   vault: Vault,
   slotRef: { readonly node: string; readonly slot: string },
   latest: Document<Lease> | undefined,
-  term: Term,
+  fields: LeaseFields,
 ): Promise<{ won: boolean }> {
   const node = NodeName.parse(slotRef.node);
   const slot = Slot.parse(slotRef.slot);
-  const lease = { ...term, node, slot, n: (latest?.value.n ?? 0) + 1 };
+  const lease = { ...fields, node, slot, n: (latest?.value.n ?? 0) + 1 };
   return putDocument(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
 }
 

@@ -8,7 +8,7 @@ import { openArtifact, storeArtifact } from './artifact.ts';
 import { putDocument, putSigned, readDocument } from './documents.ts';
 import { claimVaultFormat } from './format.ts';
 import { getLedgerKey, getSignatureKey } from './layout.ts';
-import { checkSigned, publishKey, type Trust } from './trust.ts';
+import { checkTrustedSignature, publishKey, type Trust } from './trust.ts';
 
 export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key: string, why: string) => [
   `${key} ${why}; it was not used`,
@@ -36,10 +36,10 @@ interface RecordPorts {
 }
 
 /** Returns the record operations that need no signing or encryption key. */
-export function createLedgerRecordReader(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'names'> {
+export function createLedgerRecordReader(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'listNames'> {
   return {
     read: async (name, schema) => (await readDocument(vault, getLedgerKey(ledger, name), schema))?.value,
-    names: async (folder) => {
+    listNames: async (folder) => {
       const objects = await Array.fromAsync(vault.list(getLedgerKey(ledger, folder)));
       return objects.map(({ key }) => key.slice(getLedgerKey(ledger, '').length));
     },
@@ -81,10 +81,10 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
     },
     remove: async (name) => {
       const { places, remains } = await ports.deletion();
-      for (const place of places) {
+      for (const location of places) {
         // The document is the last one in this order, so that an interrupted removal still finds it.
-        const keys = (await Array.fromAsync(place.vault.list(getKey(name)))).map(({ key }) => key);
-        for (const key of keys) await place.janitor.remove(key);
+        const keys = (await Array.fromAsync(location.vault.list(getKey(name)))).map(({ key }) => key);
+        for (const key of keys) await location.janitor.remove(key);
       }
       return remains;
     },
@@ -102,7 +102,7 @@ async function readSigned<S extends z.ZodType>(
   const { value, bytes } = document;
   const known = await trust();
   for (const signer of known.keys()) {
-    const checked = await checkSigned(vault, known, signer, bytes, (digest) => getSignatureKey(key, digest));
+    const checked = await checkTrustedSignature(vault, known, signer, bytes, (digest) => getSignatureKey(key, digest));
     if (checked === 'good') return value;
     if (checked === 'missing') throw new RecordUntrusted(key, 'has no signature');
   }

@@ -161,7 +161,7 @@ export async function readReceipts(
 }
 
 /** Returns the ledger position that a component's end receipt records. */
-export const toAttestedPosition = (
+export const toRecordedPosition = (
   { component, role }: { readonly component: string; readonly role: string },
   end: EndReceipt | undefined,
 ): ComponentReading => ({

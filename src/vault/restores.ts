@@ -8,7 +8,7 @@ import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
 import { getRestoreKey, getRestoresPrefix, getSignatureKey } from './layout.ts';
 import { findNewestNumber } from './numbered.ts';
-import { checkSigned, loadTrustedKeys, publishKey, type Trust } from './trust.ts';
+import { checkTrustedSignature, loadTrustedKeys, publishKey, type Trust } from './trust.ts';
 import { readOrAddFinding } from './verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
@@ -73,7 +73,7 @@ export async function readRestoreEntries(
   for await (const { key, value, bytes } of readRestoresNewestFirst(vault, node)) {
     const isValid =
       value.act === 'restored' ||
-      (await checkSigned(vault, trust, value.signer, bytes, (each) => getSignatureKey(key, each))) === 'good';
+      (await checkTrustedSignature(vault, trust, value.signer, bytes, (each) => getSignatureKey(key, each))) === 'good';
     if (isValid) entries.unshift(value);
   }
   return entries;
@@ -89,7 +89,7 @@ export async function listApprovers(vault: Vault, plan: RestorePlan, trust: Trus
     if (act !== 'approved') continue;
     if (Date.parse(at) < Date.parse(plan.createdAt)) break;
     if (value.plan !== digest || Date.parse(until) <= now.getTime()) continue;
-    const checked = await checkSigned(vault, trust, signer, bytes, (each) => getSignatureKey(key, each));
+    const checked = await checkTrustedSignature(vault, trust, signer, bytes, (each) => getSignatureKey(key, each));
     if (checked === 'good') users.add(user);
   }
   return [...users];

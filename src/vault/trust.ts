@@ -9,7 +9,7 @@ import { getEndorsementKey, getPublicKeyKey, parseEndorsementKey } from './layou
 export type Trust = ReadonlyMap<string, string>;
 
 /** The remedy for an unknown signer. */
-export const GIVE_ALL_KEYS =
+export const UNKNOWN_SIGNER_REMEDY =
   'If the signing key was changed, get each public key from the operator, not from the vault, and give them all: ' +
   '--public-key EARLIER NEWER, or `signing.earlier` in the config.';
 
@@ -83,7 +83,7 @@ export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
 }
 
 /** Checks for a signature of `signer` over these bytes. */
-export async function checkSigned(
+export async function checkTrustedSignature(
   vault: Vault,
   trust: Trust,
   signer: string,

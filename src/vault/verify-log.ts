@@ -15,7 +15,7 @@ import {
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listNumbersToVerify } from './numbered.ts';
-import { checkSigned, type Trust } from './trust.ts';
+import { checkTrustedSignature, type Trust } from './trust.ts';
 
 /** One number of a log: its manifest, if it could be read, and what is wrong with it. */
 export interface LogEntry {
@@ -212,7 +212,7 @@ export async function verifyDocumentSignature(
   signer: string,
 ): Promise<Finding[]> {
   const { key, bytes } = document;
-  const checked = await checkSigned(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest));
+  const checked = await checkTrustedSignature(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest));
   if (checked === 'good') return [];
   if (checked === 'missing')
     return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];

@@ -15,13 +15,13 @@ import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import {
   type BackrestRepository,
-  backrestRepository,
+  createBackrestRepository,
   hasBackrest,
-  untilArchived,
+  waitForWalArchive,
 } from '../support/postgres/archived.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { soon } from '../support/processes.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
 const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
@@ -37,8 +37,8 @@ const suite = (): void => {
   const folders: string[] = [];
 
   beforeAll(async () => {
-    repository = await backrestRepository();
-    network = await toySynchronizer(repository.settings);
+    repository = await createBackrestRepository();
+    network = await startToySynchronizer(repository.settings);
     for (const role of ROLES) old.set(role, network.server(role));
     await repository.archive(old);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-logs-'));
@@ -105,7 +105,7 @@ nodes:
     async () => {
       network.start();
       await sleep(3 * APART * 1000 + 3000);
-      await untilArchived(old.values());
+      await waitForWalArchive(old.values());
       const doctor = await runCli(['doctor', '--node', 'sync'], { cwd: folder, env });
       expect(doctor.stdout).toMatch(/sync\/sequencer: its archived log is \d+ s behind/);
       expect(await runCli(['backup', '--node', 'bank'], { cwd: folder, env })).toMatchObject({ exit: 0 });
@@ -117,7 +117,7 @@ nodes:
       expect((await check(planned.folder)).exit).not.toBe(0);
       for (const server of old.values()) await server.stop();
       await Promise.all(ROLES.map((role) => restore(role, commandOf(planned.plan, role))));
-      const checked = await soon(async () => {
+      const checked = await pollUntilDefined(async () => {
         const found = await check(planned.folder);
         return found.exit === 3 ? undefined : found;
       }, 'all servers have read their logs');
@@ -135,7 +135,7 @@ nodes:
       const target = earlier.toISOString().replace('T', ' ').replace(/\..*/, '+00');
       const late = command.replace(/--type=.* --target-action/, `--type=time --target='${target}' --target-action`);
       await restore('sequencer', late.replaceAll(/(\/data-\w+)/g, '$1-late'));
-      const forked = await soon(async () => {
+      const forked = await pollUntilDefined(async () => {
         const found = await check(planned.folder);
         return found.exit === 3 ? undefined : found;
       }, 'the sequencer has read its log');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
-import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
 
 interface Listener {
   readonly port: number;
@@ -113,10 +113,10 @@ nodes:
     await rm(folder, { recursive: true, force: true });
   });
 
-  async function cli(yaml: string, args: readonly string[]): Promise<Said> {
+  async function cli(yaml: string, args: readonly string[]): Promise<ProgramResult> {
     await writeFile(join(folder, 'ledgerhold.yaml'), yaml);
     const env = { ...process.env, SECRET: 'word' };
-    return ended(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: folder, env }));
+    return waitForResult(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: folder, env }));
   }
 
   test.each(BAD)('%s ends with 2, the place, no call and nothing written', async (_what, from, to, place, says) => {

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { expectFailure, expectNothingVisible, type Standing, standing } from '../support/cli/standing.ts';
-import { type CliWorld, cliWorld } from '../support/cli/world.ts';
+import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/standing.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { standInForPgDump } from '../support/stand-in.ts';
+import { installMockPgDump } from '../support/stand-in.ts';
 
 const changed = (url: string, change: (url: URL) => void): string => {
   const parsed = new URL(url);
@@ -12,19 +12,19 @@ const changed = (url: string, change: (url: URL) => void): string => {
 };
 
 describeWithPostgres('a database that cannot be dumped', () => {
-  let world: CliWorld;
-  let before: Standing;
+  let world: CliFixture;
+  let before: VaultState;
   beforeAll(async () => {
-    world = await cliWorld({ megabytes: 4 });
+    world = await startCliFixture({ megabytes: 4 });
     expect(await world.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
-    before = await standing(world);
+    before = await readVaultState(world);
     expect(before).toMatchObject({ proof: '0 PROVEN', sets: [expect.any(String)] });
   });
   afterAll(() => world.stop());
 
   async function nextSucceeds(slot: string): Promise<void> {
     expect((await world.run(['backup', '--slot', slot])).json).toMatchObject({ ok: true, code: 'SEALED', fence: 2 });
-    const after = await standing(world);
+    const after = await readVaultState(world);
     expect(after).toMatchObject({ proof: '0 PROVEN', sets: [...before.sets, expect.any(String)] });
     before = after;
   }
@@ -48,7 +48,7 @@ describeWithPostgres('a database that cannot be dumped', () => {
     const said = await world.run(['backup', '--slot', slot], env);
     expectFailure(said, status, name);
     expect(said.stdout + said.stderr).not.toContain('sentinel-pw');
-    expectNothingVisible(before, await standing(world));
+    expectNothingVisible(before, await readVaultState(world));
     await nextSucceeds(slot);
   });
 
@@ -74,11 +74,11 @@ describeWithPostgres('a database that cannot be dumped', () => {
     'a pg_dump %s ends the run with 4, stores nothing of it, and the next run succeeds',
     async (what, script, name) => {
       const slot = what.replaceAll(' ', '-');
-      await standInForPgDump(join(world.folder, slot), world.network.server.tools, script);
+      await installMockPgDump(join(world.folder, slot), world.network.server.tools, script);
       const yaml = world.yaml.replace('{ env: PARTICIPANT_DB_URL }', `{ env: PARTICIPANT_DB_URL }, tools: ./${slot}`);
       const said = await world.run(['backup', '--slot', slot, '--config', await world.config('tools.yaml', yaml)]);
       expectFailure(said, 4, name);
-      const after = await standing(world);
+      const after = await readVaultState(world);
       expectNothingVisible(before, after);
       expect(after.files.filter((file) => file.includes(`runs/${slot}/`) && file.includes('participant.dump'))).toEqual(
         [],

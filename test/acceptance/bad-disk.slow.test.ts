@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { expectFailure, expectNothingVisible, type Standing, standing } from '../support/cli/standing.ts';
-import { type CliWorld, cliWorld, readText } from '../support/cli/world.ts';
+import { expectFailure, expectNothingVisible, readVaultState, type VaultState } from '../support/cli/standing.ts';
+import { type CliFixture, readText, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
 const mount = (...args: string[]): boolean => spawnSync('mount', args).status === 0;
@@ -25,15 +25,15 @@ const describeWithMounts: typeof describeWithPostgres = (await canMount())
 const MIB = 2 ** 20;
 
 describeWithMounts('a vault on a disk of its own', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   let disk: string;
   let vault: string;
   let config: string;
-  let before: Standing;
+  let before: VaultState;
   const backup = (slot: string) => world.run(['backup', '--slot', slot, '--config', config]);
 
   beforeAll(async () => {
-    world = await cliWorld({ megabytes: 1 });
+    world = await startCliFixture({ megabytes: 1 });
     disk = join(world.folder, 'disk');
     vault = join(disk, 'vault');
     await mkdir(disk);
@@ -46,13 +46,13 @@ describeWithMounts('a vault on a disk of its own', () => {
     await world.stop();
   });
   beforeEach(async () => {
-    before = await standing(world, vault);
+    before = await readVaultState(world, vault);
     expect(before.proof).toBe('0 PROVEN');
   });
 
   async function nextSucceeds(slot: string): Promise<void> {
     expect((await backup(slot)).json).toMatchObject({ ok: true, code: 'SEALED' });
-    const after = await standing(world, vault);
+    const after = await readVaultState(world, vault);
     expect(after).toMatchObject({ proof: '0 PROVEN', sets: [...before.sets, expect.any(String)] });
   }
 
@@ -77,7 +77,7 @@ describeWithMounts('a vault on a disk of its own', () => {
       } finally {
         await empty();
       }
-      expectNothingVisible(before, await standing(world, vault));
+      expectNothingVisible(before, await readVaultState(world, vault));
       await nextSucceeds(slot);
     },
   );
@@ -91,14 +91,14 @@ describeWithMounts('a vault on a disk of its own', () => {
     } finally {
       mount('-o', 'remount,rw', disk);
     }
-    expect(await standing(world, vault)).toEqual(before);
+    expect(await readVaultState(world, vault)).toEqual(before);
     await nextSucceeds('read-only');
   });
 
   test('read-only, it can still be verified, listed and shown', async () => {
     mount('-o', 'remount,ro', disk);
     try {
-      expect(await standing(world, vault)).toEqual(before);
+      expect(await readVaultState(world, vault)).toEqual(before);
       const doors = [['sets'], ['show', 'latest'], ['status'], ['plan'], ['verify']];
       for (const verb of doors) expect(await world.run([...verb, '--config', config])).toMatchObject({ status: 0 });
       const { status, json } = await world.run(['doctor', '--config', config]);
@@ -113,9 +113,9 @@ describeWithMounts('a vault on a disk of its own', () => {
 });
 
 describeWithPostgres('a vault that is no folder', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
   });
   afterAll(() => world.stop());
 

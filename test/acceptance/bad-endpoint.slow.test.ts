@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { EndpointFault } from '../../src/cli/demo/network/validator-endpoint.ts';
-import { type Standing, standing } from '../support/cli/standing.ts';
-import { type CliWorld, cliWorld, type Said } from '../support/cli/world.ts';
+import { readVaultState, type VaultState } from '../support/cli/standing.ts';
+import { type CliFixture, type ProgramResult, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { soon } from '../support/processes.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 
 /** As the table of docs/protocols/splice-identities.md has them. */
 const FAULTS: readonly (readonly [fault: EndpointFault, name: string])[] = [
@@ -28,44 +28,47 @@ const WRONG_AUTH: readonly (readonly [what: string, from: RegExp, to: string, na
 ];
 
 describeWithPostgres('a validator whose endpoint does not do what it should', () => {
-  let world: CliWorld;
-  let before: Standing;
+  let world: CliFixture;
+  let before: VaultState;
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
     expect(await world.run(['backup', '--slot', 'good'])).toMatchObject({ status: 0 });
-    before = await standing(world);
+    before = await readVaultState(world);
     expect(before).toMatchObject({ proof: '0 PROVEN', sets: [expect.any(String)] });
   });
   afterAll(() => world.stop());
 
   /** Starts a backup, and resolves once the endpoint has answered it with `fault`. */
   async function failing(fault: EndpointFault, slot: string, config = 'ledgerhold.yaml') {
-    const { requestCount: asked } = world.validator;
+    const { requestCount } = world.validator;
     world.validator.fail(fault);
     const said = world.run(['backup', '--slot', slot, '--config', config]);
     try {
-      await soon(async () => world.validator.requestCount > asked || undefined, `a request for ${slot}`);
+      await pollUntilDefined(
+        async () => world.validator.requestCount > requestCount || undefined,
+        `a request for ${slot}`,
+      );
     } finally {
       world.validator.fail(undefined);
     }
     return { said };
   }
 
-  const outcome = ({ status, json: { ok, code, error } }: Said) => ({ status, ok, code, name: error?.name });
+  const outcome = ({ status, json: { ok, code, error } }: ProgramResult) => ({ status, ok, code, name: error?.name });
   const withoutIdentities = (name: string) => ({ status: 4, ok: false, code: 'SEALED_WITHOUT_IDENTITIES', name });
 
   /** The databases of these runs are sealed and proven, and the next run has the identities too. */
   async function expectDatabasesOf(runs: number): Promise<void> {
     const next = await world.run(['backup', '--slot', `after-${before.sets.length}`]);
     expect(next.json).toMatchObject({ ok: true, code: 'SEALED', identities: { state: 'held' } });
-    const after = await standing(world);
+    const after = await readVaultState(world);
     expect(after.proof).toBe('0 PROVEN');
     expect(after.sets).toEqual([...before.sets, ...Array.from({ length: runs + 1 }, () => expect.any(String))]);
     before = after;
   }
 
   test('each fault costs a set its identities alone, and is named', async () => {
-    const runs: Promise<Said>[] = [];
+    const runs: Promise<ProgramResult>[] = [];
     for (const [fault] of FAULTS) {
       const { said } = await failing(fault, fault);
       runs.push(said);
@@ -89,7 +92,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
   });
 
   test('wrong settings of the token server are named, before anything is asked of the validator', async () => {
-    const { requestCount: asked } = world.validator;
+    const { requestCount } = world.validator;
     for (const [what, from, to, name] of WRONG_AUTH) {
       const yaml = world.yaml.replace(from, to.replace('VALIDATOR', world.validator.url));
       const args = ['backup', '--slot', what.replaceAll(' ', '-'), '--config', await world.config('auth.yaml', yaml)];
@@ -97,7 +100,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
       expect([what, outcome(said)]).toEqual([what, withoutIdentities(name)]);
       expect(said.stdout + said.stderr).not.toContain('sentinel-secret');
     }
-    expect(world.validator.requestCount).toBe(asked);
+    expect(world.validator.requestCount).toBe(requestCount);
     await expectDatabasesOf(WRONG_AUTH.length);
   });
 });

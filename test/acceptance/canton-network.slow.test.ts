@@ -11,9 +11,9 @@ import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
-import { type BackupWorld, backupInProcess } from '../support/sets/splice-backups.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
+import { type BackupFixture, runBackupInProcess } from '../support/sets/splice-backups.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const recordings = process.env['LEDGERHOLD_FIXTURES'];
 const COMPONENTS = ['participant', 'mediator', 'sequencer'] as const;
@@ -29,7 +29,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
   const positions = () => JSON.parse(readFileSync(join(folder, 'positions.json'), 'utf8'));
   let server: ThrowawayPostgres;
   let identity = '';
-  let world: Omit<BackupWorld, 'yaml' | 'env'>;
+  let world: Omit<BackupFixture, 'yaml' | 'env'>;
   let vault: MemoryVault;
 
   beforeAll(async () => {
@@ -37,8 +37,8 @@ describeWithRecordings('the databases of a real Canton network', () => {
     const age = await generateAgeIdentity();
     identity = age.identity;
     vault = new MemoryVault();
-    world = { vault, keys: newKeys(), encryption: createAgeEncryption([age.recipient]) };
-    const admin = await connectTo(server.url('postgres'));
+    world = { vault, keys: generateKeys(), encryption: createAgeEncryption([age.recipient]) };
+    const admin = await connectPostgres(server.url('postgres'));
     for (const set of ['a', 'b']) {
       for (const component of COMPONENTS) {
         await admin.query(`CREATE DATABASE ${set}_${component}`);
@@ -58,7 +58,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
   afterAll(() => server.stop());
 
   const backup = (set: 'a' | 'b', slot: string) =>
-    backupInProcess(
+    runBackupInProcess(
       {
         ...world,
         env: Object.fromEntries(COMPONENTS.map((each) => [each.toUpperCase(), server.url(`${set}_${each}`)])),
@@ -129,7 +129,7 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
   });
 
   test('under a schema that is not known are sealed as unproven, and verify answers unknown', async () => {
-    const admin = await connectTo(server.url('a_participant'));
+    const admin = await connectPostgres(server.url('a_participant'));
     await admin.query('ALTER TABLE common_sequenced_events RENAME COLUMN ts TO time_stamp');
     try {
       const { sealManifest } = await backup('a', 'altered');

@@ -19,9 +19,9 @@ import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type DemoNetwork, demoNetwork } from '../support/sets/demo-network.ts';
-import { type BackupWorld, backupInProcess, capturesFrom } from '../support/sets/splice-backups.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+import { type BackupFixture, createFixtureCaptures, runBackupInProcess } from '../support/sets/splice-backups.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const ROUNDS = 12;
 const SECRET = randomUUID();
@@ -34,10 +34,10 @@ describeWithPostgres(`${ROUNDS} sets of a validator at work`, () => {
   let stop: (() => Promise<void>)[] = [];
   let yaml = '';
   let identity = '';
-  let world: Omit<BackupWorld, 'vault'>;
+  let world: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
-    network = await demoNetwork();
+    network = await startPostgresDemoNetwork();
     const oauth = await startOAuthServer({
       clientId: 'backup',
       clientSecret: SECRET,
@@ -66,7 +66,7 @@ nodes:
     world = {
       yaml,
       env: { SECRET, APP: network.appUrl, PARTICIPANT: network.participantUrl },
-      keys: newKeys(),
+      keys: generateKeys(),
       encryption: createAgeEncryption([age.recipient]),
     };
   });
@@ -95,7 +95,7 @@ nodes:
 
   test(`${ROUNDS} ordered runs give ${ROUNDS} sets that the deep proof holds for`, async () => {
     const vault = new MemoryVault();
-    for (const slot of slots) await backupInProcess({ ...world, vault, before: oneIngestion }, slot);
+    for (const slot of slots) await runBackupInProcess({ ...world, vault, before: oneIngestion }, slot);
     const report = await prove(vault);
     expect(report.sets.flatMap(({ findings }) => findings)).toEqual([]);
     expect(report.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
@@ -105,7 +105,7 @@ nodes:
     const vault = new MemoryVault();
     const reversed: Protocol = { ...splice, order: [['participant', 'validator-app']], laws: [] };
     for (const slot of slots)
-      await backupInProcess({ ...world, vault, protocol: reversed, before: oneIngestion }, slot);
+      await runBackupInProcess({ ...world, vault, protocol: reversed, before: oneIngestion }, slot);
     const { sets } = await prove(vault);
     expect(sets.map(({ status }) => status)).toEqual(slots.map(() => 'violated'));
     for (const { findings } of sets) {
@@ -135,7 +135,7 @@ nodes:
 
   /** Dumps the participant first, then writes receipts as if the app had been first and the participant far ahead. */
   async function forge(vault: MemoryVault, slotText: string): Promise<void> {
-    const { loaded, prepared, captures } = await capturesFrom({ ...world, vault });
+    const { loaded, prepared, captures } = await createFixtureCaptures({ ...world, vault });
     const slot = Slot.parse(slotText);
     const fence = Fence.parse(1);
     const run = buildRun(loaded, prepared, slot, 'manual');
@@ -144,7 +144,7 @@ nodes:
       vault,
       signer: world.keys.signer,
       clock: { now: () => new Date() },
-      holderGone: () => false,
+      isHolderGone: () => false,
       lookupProtocol: getProtocol,
       captures: {
         source: () => ({ kind: 'forged', at: 'forged' }),

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
-import { type EthereumNode, ethereumNode } from '../fakes/chain/ethereum-node.ts';
-import { describeWithRecordings, recorded } from '../support/chain/fixtures.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
+import { describeWithRecordings, getRecordingPath } from '../support/chain/fixtures.ts';
 import { runCli } from '../support/cli/cli.ts';
 import '../support/no-pauses.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 /** Bytes of blocks as each node of a real QBFT network served them: committed seals differ, hashes do not. */
 const SERVED = ['chain-node0.rlp', 'chain-node1.rlp', 'live-getBlockRlp-node0.rlp', 'chain-node1.rlp'];
@@ -16,7 +16,8 @@ const HEIGHT = 136;
 
 async function blocksIn(name: string): Promise<Uint8Array[]> {
   const blocks: Uint8Array[] = [];
-  for await (const block of splitBlocks(createReadStream(recorded(`private-chains/qbft/${name}`)))) blocks.push(block);
+  for await (const block of splitBlocks(createReadStream(getRecordingPath(`private-chains/qbft/${name}`))))
+    blocks.push(block);
   return blocks.slice(0, HEIGHT + 1);
 }
 
@@ -29,10 +30,10 @@ describeWithRecordings('a recorded QBFT network of four, that grows while it is 
   beforeAll(async () => {
     served = await Promise.all(SERVED.map(blocksIn));
     nodes = await Promise.all(
-      served.map((blocks) => ethereumNode({ blocks, dialect: 'quorum', head: 10, silenceMs: 200 })),
+      served.map((blocks) => startFakeEthereumNode({ blocks, dialect: 'quorum', head: 10, silenceMs: 200 })),
     );
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-network-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
     await configure('all');
   });

@@ -7,17 +7,17 @@ import { getCanonicalRecords, readHistory } from '../../src/vault/chain/history.
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { backUpChain } from '../support/chain/backup.ts';
 import { startClique } from '../support/chain/clique.ts';
-import { describeWithGeth, scratch, transact, untilBlock } from '../support/chain/geth.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { createTempFolder, describeWithGeth, sendTransactions, waitForBlock } from '../support/chain/geth.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 /** What a chain that may still change its newest blocks is entitled to end a run with: the next run goes on. */
 const PASSING = ['ReorganisedMeanwhile', 'ChainBroken', 'NodeUnavailable', 'NodeBehind', 'ConsensusStalled'];
 
 describeWithGeth('1.13.15', 'a real Clique network that works while it is backed up', (binary) => {
   test('every second or so: no gap, no overlap, each end agreed; a stopped signer is named, and its return heals', async () => {
-    await using folder = await scratch();
+    await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
-    const keys = newKeys();
+    const keys = generateKeys();
     const network = await startClique(binary, folder.path);
     const [node] = network.nodes;
     if (node === undefined) throw new Error('no signer');
@@ -40,8 +40,8 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
       }
     };
     try {
-      await untilBlock(node, 3);
-      const traffic = transact(node, 12);
+      await waitForBlock(node, 3);
+      const traffic = sendTransactions(node, 12);
       const heads: (number | undefined)[] = [];
       // On a slow machine its newest blocks change more often.
       const grown = () => new Set(heads.filter((head) => head !== undefined)).size >= 3;

@@ -8,10 +8,10 @@ import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { ended, PROGRAM } from '../support/cli/world.ts';
+import { PROGRAM, waitForResult } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
@@ -41,7 +41,7 @@ describeHere('a synchronizer comes back by plan, and works on, after', () => {
   const newServers: ThrowawayPostgres[] = [];
 
   beforeAll(async () => {
-    network = await toySynchronizer();
+    network = await startToySynchronizer();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-disasters-'));
     await createKeyFile(join(folder, 'signing-key.pem'));
     const component = (role: ToyRole) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`;
@@ -78,7 +78,7 @@ nodes:
   const onServerOf = async (role: ToyRole, command: string) => {
     const url = new URL(network.url(role));
     url.pathname = 'postgres';
-    const client = await connectTo(url.href);
+    const client = await connectPostgres(url.href);
     await client.query(command);
     await client.end();
   };
@@ -187,7 +187,7 @@ nodes:
         cwd: folder,
         env,
       });
-      const planned = await ended(planning);
+      const planned = await waitForResult(planning);
       expect(planned).toMatchObject({ status: 0, json: { code: 'PLANNED' } });
       const { folder: plans, plan } = planned.json as { folder?: string; plan?: NetworkPlan };
       const chosen = plan?.parts.map(({ component, choice }) => [

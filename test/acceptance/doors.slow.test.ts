@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { filesOf } from '../support/cli/standing.ts';
-import { type CliWorld, cliWorld } from '../support/cli/world.ts';
+import { listFilesRecursively } from '../support/cli/standing.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
 /** Every kind of file in a vault of which sets 1 and 2 have expired; `RUN` is that of set 3, which is kept. */
@@ -24,14 +24,14 @@ const KINDS: readonly (readonly [kind: string, file: string])[] = [
 ];
 
 describeWithPostgres('a stranger with a vault and a public key', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   let sets: readonly { readonly slot: string; readonly manifest: string; readonly state: string }[];
   const key = ['--public-key', 'public-key.pem'];
   const verify = (...args: string[]) => world.run(['verify', '--all', '--vault', './vault', ...args]);
   const path = (...names: string[]) => join(world.folder, ...names);
 
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
     for (const slot of ['first', 'second'])
       expect(await world.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
     const keepOne = await world.config(
@@ -135,7 +135,7 @@ describeWithPostgres('a stranger with a vault and a public key', () => {
     await rm(path('damaged'), { recursive: true, force: true });
     await cp(path('vault'), path('damaged'), { recursive: true });
     const expression = new RegExp(pattern.replace('RUN', sets[2]?.slot ?? ''));
-    const files = (await filesOf(path('damaged'))).filter((file) => expression.test(file));
+    const files = (await listFilesRecursively(path('damaged'))).filter((file) => expression.test(file));
     expect(files).not.toEqual([]);
     for (const file of files) await harm(path('damaged', file));
   }

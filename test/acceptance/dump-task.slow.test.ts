@@ -39,19 +39,19 @@ import { getRunPrefix } from '../../src/vault/layout.ts';
 import { claimSlotLease, endLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
 import { appendRestoreEntry } from '../../src/vault/restores.ts';
-import { readResult } from '../../src/vault/sets/dump-records.ts';
+import { readDumpResult } from '../../src/vault/sets/dump-records.ts';
 import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
-import { fakeEcs } from '../fakes/aws/ecs.ts';
+import { createFakeEcs } from '../fakes/aws/ecs.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
-import { fakeKms } from '../fakes/aws/kms.ts';
+import { createFakeKms } from '../fakes/aws/kms.ts';
 import { OWNER } from '../fakes/aws/s3-memory.ts';
 import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
 import type { Loopback } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type DemoNetwork, demoNetwork } from '../support/sets/demo-network.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
-import { emitted } from '../support/workflows.ts';
+import { type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 const VAULT_LOCK = JSON.stringify(DEFAULT_LOCK);
 const SECRETS = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:';
@@ -69,7 +69,7 @@ describeWithPostgres('the program of the dump task', () => {
   let clients: { ecs: ECSClient; kms: KMSClient };
   let secrets: Record<string, string> = {};
   const running: ChildProcess[] = [];
-  const ecs = fakeEcs((environment) => launch(environment));
+  const ecs = createFakeEcs((environment) => launch(environment));
 
   /** As in the container: the one file, and nothing beside it. */
   function launch(environment: Readonly<Record<string, string>>): ChildProcess {
@@ -97,17 +97,17 @@ describeWithPostgres('the program of the dump task', () => {
 
   beforeAll(async () => {
     bundleDumpTask(folder);
-    network = await demoNetwork({ updatesPerSecond: 200 });
+    network = await startPostgresDemoNetwork({ updatesPerSecond: 200 });
     s3 = await startFaultyS3();
     const GetSecretValue = ({ SecretId }: { SecretId: string }) => {
       const value = secrets[SecretId.slice(SECRETS.length)];
       if (value === undefined) throw new ServiceFault('ResourceNotFoundException');
       return { SecretString: value };
     };
-    aws = await serveAwsJson({ ...ecs.operations, ...fakeKms(), GetSecretValue });
+    aws = await serveAwsJson({ ...ecs.operations, ...createFakeKms(), GetSecretValue });
     const client = createS3Client({ region, endpoint: s3.endpoint, credentials });
     vault = createS3Vault({ client, bucket: 'vault', prefix: 'acme/', account: OWNER });
-    ports = { vault, clock, holderGone: () => false };
+    ports = { vault, clock, isHolderGone: () => false };
     const at = { region, endpoint: aws.origin, credentials };
     clients = { ecs: new ECSClient(at), kms: new KMSClient(at) };
     secrets = { app: network.appUrl, participant: network.participantUrl };
@@ -135,7 +135,7 @@ describeWithPostgres('the program of the dump task', () => {
     ...changes,
   });
   type Order = ReturnType<typeof orderAt>;
-  const resultOf = (order: Order) => readResult(vault, order as never);
+  const resultOf = (order: Order) => readDumpResult(vault, order as never);
 
   async function claimed(order: Order): Promise<Order> {
     await claimSlotLease(ports, SETS, 'execution-1', order);
@@ -248,7 +248,7 @@ describeWithPostgres('the program of the dump task', () => {
   test('refuses a secret that still leads to the primary from before a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
     const replaces = [describeSource({ url: network.participantUrl })];
-    await appendRestoreEntry(vault, newKeys().signer, {
+    await appendRestoreEntry(vault, generateKeys().signer, {
       network: NetworkName.parse('acme'),
       node: NodeName.parse('moved-1'),
       act: 'moved',
@@ -271,7 +271,7 @@ describeWithPostgres('the program of the dump task', () => {
   });
 
   describe('in the real workflow', () => {
-    const keys = newKeys();
+    const keys = generateKeys();
     const components = ['identities', 'validator-app', 'participant'].map((component) => ({
       component,
       role: component,
@@ -316,12 +316,12 @@ describeWithPostgres('the program of the dump task', () => {
           identities: createFinishedCaptureTracker(),
           dump: createDumpTracker({ vault, ecs: clients.ecs, clock }),
         },
-        sourceOf: (_node, component) => {
+        findSource: (_node, component) => {
           const secret = databases[component];
           if (secret === undefined) return createLambdaSource(identities, { vault, encryption });
           const database = { urlSecretArn: `${SECRETS}${secret}` };
           return createDumpTaskSource(
-            { at: secret, database, place },
+            { at: secret, database, placement: place },
             { ecs: clients.ecs, clock, heartbeatSeconds: 1 },
           );
         },
@@ -332,7 +332,9 @@ describeWithPostgres('the program of the dump task', () => {
         lookupProtocol: getProtocol,
         captures: { ...captures, stop: async () => {} },
       };
-      return createBackupRuntime(emitted('backup'), everything).backup(run(slot), { executionId: `execution-${slot}` });
+      return createBackupRuntime(loadBuiltWorkflow('backup'), everything).backup(run(slot), {
+        executionId: `execution-${slot}`,
+      });
     }
 
     test('two tasks and the identities become a set whose order and positions are proven, read again to its end', async () => {

@@ -8,7 +8,7 @@ import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { SCHEMA } from '../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const PATIENCE = 120_000;
 
@@ -28,7 +28,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     const tell = async (database: string, command: string) => {
-      const client = await connectTo(server.url(database));
+      const client = await connectPostgres(server.url(database));
       await client.query(command);
       await client.end();
     };

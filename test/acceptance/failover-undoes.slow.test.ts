@@ -11,8 +11,8 @@ import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const PATIENCE = 120_000;
 const postgres = (role: ToyRole, more = '') => `${role}: { postgres: { url: { env: ${role.toUpperCase()} }${more} } }`;
@@ -24,7 +24,7 @@ describeWithPostgres('a sequencer’s standby has taken over without the last ev
   let env: Record<string, string | undefined>;
 
   beforeAll(async () => {
-    network = await toySynchronizer(REPLICATES);
+    network = await startToySynchronizer(REPLICATES);
     standby = await startStandby(network.server('sequencer'), 'sequencer_b');
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-undone-'));
     await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
@@ -54,7 +54,7 @@ nodes:
 
   const cli = (...args: string[]) => runCli([...args, '--json'], { cwd: folder, env });
   const ask = async (url: string, ...commands: string[]): Promise<unknown> => {
-    const client = await connectTo(url);
+    const client = await connectPostgres(url);
     let rows: object[] = [];
     for (const command of commands) ({ rows } = await client.query(command));
     await client.end();

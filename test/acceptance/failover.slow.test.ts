@@ -15,9 +15,9 @@ import { loadTestContext } from '../support/context.ts';
 import { assertMatchesSchema } from '../support/json-result.ts';
 import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { soon } from '../support/processes.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const PATIENCE = 120_000;
 const postgres = (role: ToyRole, more = '') => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } }${more} }`;
@@ -25,7 +25,7 @@ const standby = (role: ToyRole) => `, replication: { standby: { url: { env: ${ro
 
 /** Runs SQL as a superuser, each command by itself. */
 async function tell(url: string, ...commands: string[]): Promise<string | undefined> {
-  const client = await connectTo(url);
+  const client = await connectPostgres(url);
   let last: { rows: Record<string, string | number>[] } = { rows: [] };
   for (const command of commands) last = await client.query(command);
   await client.end();
@@ -40,7 +40,7 @@ describeWithPostgres('a synchronizer with a second site', () => {
   const standbys = new Map<ToyRole, StandbyServer>();
 
   beforeAll(async () => {
-    network = await toySynchronizer(REPLICATES);
+    network = await startToySynchronizer(REPLICATES);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-failover-'));
     for (const role of ['participant', 'sequencer'] as const) {
       standbys.set(role, await startStandby(network.server(role), `${role}_b`));
@@ -92,7 +92,7 @@ nodes:
       expect(served.stderr).toMatch(/sync: REPLICATION_UNSAFE raised: sync\/sequencer: it replicates asynchronously/);
       expect(served.stderr).not.toContain('bank: REPLICATION_UNSAFE');
       for (const role of ['sequencer', 'participant'] as const) await waitFor(role, `${role}_b`);
-      const well = await soon(async () => {
+      const well = await pollUntilDefined(async () => {
         const found = await replication();
         return found.some((each) => !each.startsWith('ok')) ? undefined : found;
       }, 'both replicate synchronously');
@@ -121,7 +121,7 @@ nodes:
       onStandby(role, `ALTER SYSTEM SET primary_conninfo = '${to.replaceAll("'", "''")}'`, 'SELECT pg_reload_conf()');
     await connect();
     const gone = async () => (await onStandby(role, 'SELECT count(*) FROM pg_stat_wal_receiver')) === '0' || undefined;
-    await soon(gone, 'the standby is cut off');
+    await pollUntilDefined(gone, 'the standby is cut off');
     return () => connect(before);
   };
 
@@ -203,13 +203,13 @@ nodes:
       network.start();
       await network.oneEvent();
       await network.crash(['sequencer', 'participant']);
-      const paused = await soon(async () => {
+      const paused = await pollUntilDefined(async () => {
         const answer = await failover();
         return answer.stderr.includes('still receives') ? undefined : answer;
       }, 'the standbys notice the end of the old site');
       expect(paused).toMatchObject({ exit: 5, stdout: expect.stringMatching(/would fork:.*pg_wal_replay_resume/s) });
       await onStandby('sequencer', 'SELECT pg_wal_replay_resume()');
-      const { json, stdout } = await soon(async () => {
+      const { json, stdout } = await pollUntilDefined(async () => {
         const answer = await failover('--json');
         return answer.exit === 0 ? answer : undefined;
       }, 'a plan for the failover');

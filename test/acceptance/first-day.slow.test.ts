@@ -2,7 +2,7 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { type CliWorld, cliWorld, ended, PROGRAM, type Said } from '../support/cli/world.ts';
+import { type CliFixture, PROGRAM, type ProgramResult, startCliFixture, waitForResult } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
 const missing = ['age-keygen', 'openssl'].filter((tool) => spawnSync('which', [tool]).status !== 0);
@@ -19,16 +19,18 @@ interface Finding {
 }
 
 describeWithTools('somebody’s first day, by nothing but what init writes and doctor says', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   let home: string;
   let yaml: string;
   const file = () => join(home, 'ledgerhold.yaml');
-  const cli = (...args: string[]): Promise<Said> =>
-    ended(spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: home, env: { ...process.env, ...world.env } }));
-  const findings = (said: Said) => said.json['findings'] as Finding[];
+  const cli = (...args: string[]): Promise<ProgramResult> =>
+    waitForResult(
+      spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: home, env: { ...process.env, ...world.env } }),
+    );
+  const findings = (said: ProgramResult) => said.json['findings'] as Finding[];
 
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
   });
   afterAll(() => world.stop());
   beforeEach(async () => {

@@ -7,7 +7,7 @@ import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
 const postgres = (role: ToyRole) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`;
 
@@ -17,7 +17,7 @@ describeWithPostgres('a synchronizer at work loses databases, and comes back by 
   let env: Record<string, string | undefined>;
 
   beforeAll(async () => {
-    network = await toySynchronizer();
+    network = await startToySynchronizer();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-lost-'));
     const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);

@@ -14,14 +14,14 @@ import { openBackrest } from '../../src/io/postgres/wal/backrest.ts';
 import { runCli } from '../support/cli/cli.ts';
 import {
   type BackrestRepository,
-  backrestRepository,
+  createBackrestRepository,
   hasBackrest,
-  untilArchived,
+  waitForWalArchive,
 } from '../support/postgres/archived.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { soon } from '../support/processes.ts';
-import { type RdsNetwork, rdsNetwork } from '../support/restore/rds-network.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { pollUntilDefined } from '../support/processes.ts';
+import { type RdsNetwork, startRdsNetwork } from '../support/restore/rds-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 
 const PATIENCE = 300_000;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
@@ -38,11 +38,11 @@ const suite = (): void => {
   const folders: string[] = [];
 
   beforeAll(async () => {
-    repository = await backrestRepository();
-    toy = await toySynchronizer(repository.settings);
+    repository = await createBackrestRepository();
+    toy = await startToySynchronizer(repository.settings);
     for (const role of ROLES) old.set(role, toy.server(role));
     await repository.archive(old);
-    network = await rdsNetwork((component) => toy.url(component as ToyRole));
+    network = await startRdsNetwork((component) => toy.url(component as ToyRole));
     await network.backup('bank', network.clock.now - 3_600_000);
     const own = (role: ToyRole) => {
       const data = join(toy.server(role).socketDir, 'data');
@@ -86,7 +86,7 @@ const suite = (): void => {
     async () => {
       toy.start();
       await sleep(3 * APART * 1000 + 3000);
-      await untilArchived(old.values());
+      await waitForWalArchive(old.values());
       await toy.crash(['sequencer']);
       const times = ['--at', 'latest', '--apart', String(APART)];
       const planned = await cli('plan', '--lost', 'sync/sequencer', ...times, '--out', 'plans');
@@ -108,12 +108,12 @@ const suite = (): void => {
         const recovery = await archive.planRecovery(at);
         await restore(role, buildServerSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run);
       }
-      const applied = await soon(async () => {
+      const applied = await pollUntilDefined(async () => {
         const found = await cli('apply', plan, '--fenced');
         return found.exit === 0 ? found : undefined;
       }, 'the databases in RDS answer');
       expect(applied).toMatchObject({ json: { code: 'RESTORED', positionsUnknown: [] } });
-      const checked = await soon(async () => {
+      const checked = await pollUntilDefined(async () => {
         const found = await cli('check', 'plans/network.json');
         return found.exit === 3 ? undefined : found;
       }, 'all servers have read their logs');

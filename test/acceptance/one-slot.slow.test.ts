@@ -2,10 +2,15 @@ import { once } from 'node:events';
 import { mkdtemp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { expectNothingVisible, filesOf, type Standing, standing } from '../support/cli/standing.ts';
-import { type CliWorld, cliWorld, ended } from '../support/cli/world.ts';
+import {
+  expectNothingVisible,
+  listFilesRecursively,
+  readVaultState,
+  type VaultState,
+} from '../support/cli/standing.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { processes, soon } from '../support/processes.ts';
+import { listProcesses, pollUntilDefined } from '../support/processes.ts';
 import { readAll } from '../support/sentinels.ts';
 
 /** What the files say that are new in the vault. */
@@ -36,8 +41,8 @@ function has(name: string): Sign {
 }
 
 describeWithPostgres('one slot', () => {
-  let world: CliWorld;
-  let before: Standing;
+  let world: CliFixture;
+  let before: VaultState;
   let slow: string;
   let slower: string;
   let scratch: string;
@@ -47,13 +52,13 @@ describeWithPostgres('one slot', () => {
     world.start(['backup', '--slot', slot, '--config', config], { TMPDIR: scratch });
   const isSeen = async (sign: Sign, slot: string) =>
     sign(
-      (await filesOf(vault())).filter((file) => !before.files.includes(file)),
+      (await listFilesRecursively(vault())).filter((file) => !before.files.includes(file)),
       slot,
     );
   /** Starts a run whose last dump would take a good while; resolves in the midst of it. */
   const dumpingFor = async (slot: string) => {
     const run = start(slot, slower);
-    await soon(async () => (await isSeen(inTheMidst, slot)) || undefined, `the last dump of ${slot}`);
+    await pollUntilDefined(async () => (await isSeen(inTheMidst, slot)) || undefined, `the last dump of ${slot}`);
     return run;
   };
   /** Kills a run at a moment; resolves to its slot. A run that has sealed its set before we were done with it is not killed. */
@@ -61,24 +66,24 @@ describeWithPostgres('one slot', () => {
     for (let n = 1; ; n += 1) {
       const slot = `${moment.replaceAll(/[^a-z]+/g, '-')}-${n}`;
       const run = start(slot, slow);
-      const gone = ended(run);
+      const gone = waitForResult(run);
       const look = async () => run.exitCode !== null || (await isSeen(sign, slot)) || undefined;
-      await soon(look, `a moment of ${slot}`);
+      await pollUntilDefined(look, `a moment of ${slot}`);
       run.kill('SIGKILL');
       const { status } = await gone;
       // The last moment is short: its set may be whole.
       if (status === null && (moment === LAST || !(await isSeen(isSealed, slot)))) return slot;
       if (n === 20) throw new Error(`no run could be killed when it ${moment}`);
-      before = await standing(world);
+      before = await readVaultState(world);
     }
   };
   const dumping = async () =>
-    (await processes()).filter(
+    (await listProcesses()).filter(
       ({ line }) => line.includes('pg_dump') && line.includes(`port='${world.network.server.port}'`),
     );
 
   beforeAll(async () => {
-    world = await cliWorld({ megabytes: 2 });
+    world = await startCliFixture({ megabytes: 2 });
     const limited = (rate: string) =>
       world.yaml.replace('protocol: splice', `protocol: splice\n    rateLimit: ${rate}`);
     slow = await world.config('slow.yaml', limited('3 MB/s'));
@@ -88,18 +93,18 @@ describeWithPostgres('one slot', () => {
   afterAll(() => world.stop());
   beforeEach(async () => {
     scratch = await mkdtemp(join(world.folder, 'tmp-'));
-    before = await standing(world);
+    before = await readVaultState(world);
     expect(before.proof).toBe('0 PROVEN');
   });
 
   async function expectOneMoreSet(): Promise<void> {
-    const after = await standing(world);
+    const after = await readVaultState(world);
     expect(after).toMatchObject({ proof: '0 PROVEN', sets: [...before.sets, expect.any(String)] });
   }
 
   /** Nothing goes on behind a run that has ended, and nothing of it lies about. */
   async function expectNothingLeft(): Promise<void> {
-    await soon(async () => ((await dumping()).length === 0 ? true : undefined), 'no pg_dump remains');
+    await pollUntilDefined(async () => ((await dumping()).length === 0 ? true : undefined), 'no pg_dump remains');
     // Who is killed in the very moment may leave a folder, or what has not been written to.
     expect((await readAll(scratch)).filter(({ bytes }) => bytes.length > 0)).toEqual([]);
   }
@@ -149,7 +154,7 @@ describeWithPostgres('one slot', () => {
     async (signal, status) => {
       const slot = signal.toLowerCase();
       const run = await dumpingFor(slot);
-      const result = ended(run);
+      const result = waitForResult(run);
       run.kill(signal);
       expect(await result).toMatchObject({
         status,
@@ -157,7 +162,7 @@ describeWithPostgres('one slot', () => {
       });
       expect(await readdir(scratch)).toEqual([]);
       await expectNothingLeft();
-      const after = await standing(world);
+      const after = await readVaultState(world);
       expectNothingVisible(before, after);
       // Its dump was not waited for.
       expect(after.files.filter((file) => has('participant.dump.zst.age')([file], slot))).toEqual([]);

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { describeWithEveryPostgres, onlyFetched } from '../support/postgres-versions.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { describeWithEveryPostgres, isOnlyInCache } from '../support/postgres-versions.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const FIXTURE = join(import.meta.dirname, '../fixtures/released/postgres-15-by-tools-17');
 
@@ -21,10 +21,10 @@ describeWithEveryPostgres('databases of several versions of PostgreSQL', () => {
       const server = await startThrowawayPostgres({ major });
       servers.push(server);
       for (const database of ['one', 'another']) {
-        const admin = await connectTo(server.url('postgres'));
+        const admin = await connectPostgres(server.url('postgres'));
         await admin.query(`CREATE DATABASE ${database}`);
         await admin.end();
-        const client = await connectTo(server.url(database));
+        const client = await connectPostgres(server.url(database));
         await client.query(
           'CREATE TABLE store_last_ingested_offsets (store_id int, migration_id int, last_ingested_offset text)',
         );
@@ -66,7 +66,7 @@ nodes:
   };
 
   // Where the system's own packages have the newest version there is nothing to miss.
-  const testIfMissed = onlyFetched(newest) ? test : test.skip;
+  const testIfMissed = isOnlyInCache(newest) ? test : test.skip;
 
   testIfMissed('are refused before the first capture, with what to install, where one has no tools', async () => {
     const expected = {

@@ -12,16 +12,16 @@ import { getChainFileKey, getRunPrefix } from '../../src/vault/layout.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {
+  buildPrivateChain,
+  listPayloadHashes,
   type PrivateLoad,
-  payloadsIn,
-  privateChain,
   startPrivateLoad,
   TESSERA_SCHEMA,
 } from '../support/chain/private-payloads.ts';
-import { CHAIN_NODE, type HistoryWorld, historyIn } from '../support/chain/toy-history.ts';
+import { CHAIN_NODE, createHistoryRunner, type HistoryFixture } from '../support/chain/toy-history.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const ROUNDS = 20;
 /** A question of the dump has at most 1000 rows in its answer; a round that gets so far fails, and says so. */
@@ -33,7 +33,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   let client: Client;
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    client = await connectTo(server.url('postgres'));
+    client = await connectPostgres(server.url('postgres'));
     await client.query(TESSERA_SCHEMA);
   });
   afterAll(async () => {
@@ -72,10 +72,10 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     return new Set(answer.rows.map(({ hash }) => (hash ?? '').replace(/^\\x/, '')));
   };
 
-  const exported = async ({ vault, records }: HistoryWorld): Promise<string[]> => {
+  const exported = async ({ vault, records }: HistoryFixture): Promise<string[]> => {
     const found: string[] = [];
     for (const { node, file } of await records()) {
-      found.push(...payloadsIn(await collect(vault.read(getChainFileKey(node, file.name)))));
+      found.push(...listPayloadHashes(await collect(vault.read(getChainFileKey(node, file.name)))));
     }
     return found;
   };
@@ -83,7 +83,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   interface Round {
     readonly slot: string;
     readonly vault: MemoryVault;
-    readonly history: HistoryWorld;
+    readonly history: HistoryFixture;
     readonly load: PrivateLoad;
   }
   type Order = (round: Round) => Promise<readonly Artifact[]>;
@@ -92,10 +92,14 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   async function lost(slot: string, order: Order): Promise<{ named: number; missing: number }> {
     await client.query('TRUNCATE encrypted_transaction');
     const vault = new MemoryVault();
-    const history = await historyIn({ vault, keys: newKeys(), network: 'acme', now: () => new Date() }, 1, {
-      blocksPerFile: 50,
-    });
-    const load = startPrivateLoad(client, await privateChain(MOST_BLOCKS), history.node);
+    const history = await createHistoryRunner(
+      { vault, keys: generateKeys(), network: 'acme', now: () => new Date() },
+      1,
+      {
+        blocksPerFile: 50,
+      },
+    );
+    const load = startPrivateLoad(client, await buildPrivateChain(MOST_BLOCKS), history.node);
     try {
       await load.until(20);
       const artifacts = await order({ slot, vault, history, load });

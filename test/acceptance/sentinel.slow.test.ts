@@ -5,35 +5,35 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
 import { createAgeDecryption } from '../../src/io/age.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { type CliWorld, cliWorld, readText, type Said } from '../support/cli/world.ts';
+import { type CliFixture, type ProgramResult, readText, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { processes } from '../support/processes.ts';
-import { finder, readAll, sentinel } from '../support/sentinels.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { listProcesses } from '../support/processes.ts';
+import { createSecretFinder, createSentinel, readAll } from '../support/sentinels.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const KEYS = ['namespace', 'signing', 'encryption'] as const;
 
 describeWithPostgres('secrets', () => {
-  const secrets = new Map<string, string>([...KEYS, 'database password'].map((name) => [name, sentinel()]));
+  const secrets = new Map<string, string>([...KEYS, 'database password'].map((name) => [name, createSentinel()]));
   /** What was seen of them, and where; empty is what is wanted. */
   const seen = new Set<string>();
-  let world: CliWorld;
+  let world: CliFixture;
   let scratch: string;
   let find: (bytes: Buffer) => string[];
   let env: Record<string, string>;
-  let everything: readonly Said[];
+  let everything: readonly ProgramResult[];
 
   beforeAll(async () => {
     const who = createDemoParticipant('sentinel-validator', (purpose) => Buffer.from(secrets.get(purpose) ?? ''));
-    world = await cliWorld({ who, megabytes: 2 });
+    world = await startCliFixture({ who, megabytes: 2 });
     secrets.set('client secret', world.secret);
     // As every token of the identity provider begins.
     secrets.set('token', Buffer.from('{"alg":"RS256","typ":"JWT","kid":"').toString('base64url'));
-    find = finder(secrets);
+    find = createSecretFinder(secrets);
     scratch = join(world.folder, 'tmp');
     await mkdir(scratch);
     const password = secrets.get('database password') ?? '';
-    const admin = await connectTo(world.network.appUrl);
+    const admin = await connectPostgres(world.network.appUrl);
     await admin.query(`CREATE ROLE keeper LOGIN SUPERUSER PASSWORD '${password}'`);
     await admin.end();
     const asKeeper = (url: string) => url.replace(/\/\/[^@]*@/, `//keeper:${password}@`);
@@ -57,7 +57,7 @@ describeWithPostgres('secrets', () => {
         for (const { name, bytes } of await readAll(scratch)) {
           for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);
         }
-        for (const { line, environment } of await processes()) {
+        for (const { line, environment } of await listProcesses()) {
           for (const secret of find(Buffer.from(line))) seen.add(`${secret} on the command line ${line}`);
           if (!isDump(line)) continue;
           dumps += 1;
@@ -81,7 +81,7 @@ describeWithPostgres('secrets', () => {
     }
   }
 
-  async function allVerbs(): Promise<Said[]> {
+  async function allVerbs(): Promise<ProgramResult[]> {
     const run = (args: readonly string[], more: Record<string, string> = {}) => world.run(args, { ...env, ...more });
     const said = [await run(['backup', '--slot', 'good'])];
     const id = ['--identity', 'identity.txt'];

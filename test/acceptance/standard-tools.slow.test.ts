@@ -2,10 +2,10 @@ import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliWorld, cliWorld } from '../support/cli/world.ts';
+import { type CliFixture, startCliFixture } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { describeWithEveryPostgres, programsOf, usualMajor } from '../support/postgres-versions.ts';
-import { connectTo } from '../support/sets/demo-network.ts';
+import { describeWithEveryPostgres, getPostgresBin, usualMajor } from '../support/postgres-versions.ts';
+import { connectPostgres } from '../support/sets/demo-network.ts';
 
 const missing = ['age', 'zstd', 'openssl', 'sha256sum'].filter((tool) => spawnSync('which', [tool]).status !== 0);
 const describeWithTools: typeof describeWithPostgres =
@@ -14,9 +14,9 @@ const describeWithTools: typeof describeWithPostgres =
     : (name) => describe.skip(`${name} (${missing.join(', ')} not installed)`, () => test.todo('needs them'));
 
 describeWithTools('a stranger with standard tools and the format’s document', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
   });
   afterAll(() => world.stop());
 
@@ -25,7 +25,7 @@ describeWithTools('a stranger with standard tools and the format’s document', 
       expect(await world.run(['backup', '--slot', slot])).toMatchObject({ status: 0 });
     }
     const { server } = world.network;
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     // The script names each database by its component; the load goes on in the ones without this prefix.
     await world.network.load.stop();
     await admin.query(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'participant'`);
@@ -38,7 +38,7 @@ describeWithTools('a stranger with standard tools and the format’s document', 
   const describeIfOlder = usualMajor !== undefined && usualMajor < 17 ? describeWithEveryPostgres : describe.skip;
   describeIfOlder('from a set that newer tools have taken', () => {
     test('restores it into the older server', async () => {
-      const tools = programsOf(17);
+      const tools = getPostgresBin(17);
       const yaml = world.yaml
         .replaceAll('_DB_URL } }', `_DB_URL }, tools: ${tools} }`)
         .replace('PARTICIPANT_DB_URL', 'RENAMED_DB_URL');
@@ -51,8 +51,8 @@ describeWithTools('a stranger with standard tools and the format’s document', 
 });
 
 /** Follows the page into new databases, with the programs of a folder; resolves to whose participant was restored. */
-async function restoredByHand({ network: { server }, folder }: CliWorld, tools: string): Promise<string> {
-  const admin = await connectTo(server.url('postgres'));
+async function restoredByHand({ network: { server }, folder }: CliFixture, tools: string): Promise<string> {
+  const admin = await connectPostgres(server.url('postgres'));
   for (const database of ['participant', 'validator-app']) {
     await admin.query(`DROP DATABASE IF EXISTS "${database}"`);
     await admin.query(`CREATE DATABASE "${database}"`);
@@ -66,7 +66,7 @@ async function restoredByHand({ network: { server }, folder }: CliWorld, tools: 
   });
   const parts = ['identities', 'participant', 'validator-app'];
   expect(stdout.match(/^restored .*/gm)).toEqual(parts.map((part) => `restored ${part}`));
-  const restored = await connectTo(server.url('participant'));
+  const restored = await connectPostgres(server.url('participant'));
   const { rows } = await restored.query('SELECT participant_id FROM participant.lapi_parameters');
   await restored.end();
   return rows[0]?.participant_id;

@@ -7,8 +7,8 @@ import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { svIdentities } from '../support/sets/sv-identities.ts';
-import { type Topology, topology } from '../support/sets/topology.ts';
+import { buildSvIdentities } from '../support/sets/sv-identities.ts';
+import { startTopology, type Topology } from '../support/sets/topology.ts';
 
 describeWithPostgres('a super validator', () => {
   let network: Topology;
@@ -17,7 +17,7 @@ describeWithPostgres('a super validator', () => {
   let owner = `PAR::participant::1220${'ab'.repeat(32)}`;
 
   beforeAll(async () => {
-    network = await topology([
+    network = await startTopology([
       { name: 'sv-app', role: 'app', reads: 'participant' },
       { name: 'scan-app', role: 'app', reads: 'participant' },
       { name: 'participant', role: 'participant' },
@@ -25,7 +25,7 @@ describeWithPostgres('a super validator', () => {
       { name: 'cantonbft', role: 'cantonbft' },
       { name: 'sequencer', role: 'sequencer' },
     ]);
-    sv = await serve((_, response) => void response.end(JSON.stringify(svIdentities(owner))));
+    sv = await serve((_, response) => void response.end(JSON.stringify(buildSvIdentities(owner))));
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-sv-'));
     await createKeyFile(join(folder, 'signing-key.pem'));
     const { identity, recipient } = await generateAgeIdentity();

@@ -6,9 +6,9 @@ import { getProtocol } from '../../src/protocols/registry.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
-import { type BackupWorld, backupInProcess } from '../support/sets/splice-backups.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { type BackupFixture, runBackupInProcess } from '../support/sets/splice-backups.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 /** `LEDGERHOLD_TIMES=10` gives 40 ordered runs. */
 const TIMES = Number(process.env['LEDGERHOLD_TIMES'] ?? 1);
@@ -17,10 +17,10 @@ const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 
 describeWithPostgres('sets of a synchronizer at work, with a server for each role', () => {
   let network: ToySynchronizer;
-  let world: Omit<BackupWorld, 'vault'>;
+  let world: Omit<BackupFixture, 'vault'>;
 
   beforeAll(async () => {
-    network = await toySynchronizer();
+    network = await startToySynchronizer();
     const { recipient } = await generateAgeIdentity();
     const components = ROLES.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
     world = {
@@ -32,7 +32,7 @@ nodes:
   - { name: sync, protocol: canton, components: { ${components.join(', ')} } }
 `,
       env: Object.fromEntries(ROLES.map((role) => [role.toUpperCase(), network.url(role)])),
-      keys: newKeys(),
+      keys: generateKeys(),
       encryption: createAgeEncryption([recipient]),
       // The network goes on between one capture and the next.
       before: () => network.oneEvent(),
@@ -49,7 +49,7 @@ nodes:
     const vault = new MemoryVault();
     for (let hour = 0; hour < count; hour += 1) {
       const slot = new Date(Date.UTC(2026, 0, 1, hour)).toISOString().replace('.000', '');
-      await backupInProcess({ ...world, vault, protocol }, slot);
+      await runBackupInProcess({ ...world, vault, protocol }, slot);
     }
     const { sets } = await verifyVault({
       vault,

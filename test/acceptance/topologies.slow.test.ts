@@ -6,7 +6,7 @@ import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { type Topology, type TopologyPart, topology } from '../support/sets/topology.ts';
+import { startTopology, type Topology, type TopologyPart } from '../support/sets/topology.ts';
 
 const PARTS: readonly TopologyPart[] = [
   { name: 'shop', role: 'app', reads: 'participant-1' },
@@ -33,7 +33,7 @@ describeWithPostgres('eleven components of one node', () => {
   let folder = '';
 
   beforeAll(async () => {
-    network = await topology([...PARTS, ...OTHERS]);
+    network = await startTopology([...PARTS, ...OTHERS]);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-topology-'));
     await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
     const { identity, recipient } = await generateAgeIdentity();

@@ -5,14 +5,14 @@ import { openExecutions } from '../../src/aws/executions.ts';
 import { getBackupMachineName } from '../../src/core/deployed-names.ts';
 import { buildExecutionName, type Executions, isExecution } from '../../src/core/executions.ts';
 import { Fence } from '../../src/core/names.ts';
-import { type FakeStepFunctions, fakeStepFunctions } from '../fakes/aws/step-functions.ts';
+import { type FakeStepFunctions, startFakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { DEPLOYMENT, MACHINE, stepsFor } from '../support/cli/on-aws.ts';
-import { failureOf, said } from '../support/said.ts';
-import { backupToy, newKeys, toyRun } from '../support/sets/toy-sets.ts';
+import { createExecutionSteps, DEPLOYMENT, MACHINE } from '../support/cli/on-aws.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
+import { buildToyRun, generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 async function opened(): Promise<FakeStepFunctions & { readonly executions: never } & { readonly ours: Executions }> {
-  const fake = await fakeStepFunctions(MACHINE);
+  const fake = await startFakeStepFunctions(MACHINE);
   const ours = openExecutions(DEPLOYMENT, getBackupMachineName('toy-net'), {
     maxAttempts: 3,
     endpoint: fake.endpoint,
@@ -56,7 +56,7 @@ describe('executions', () => {
     const id = await fake.ours.start('n-1', { run: 1 });
     expect(await fake.ours.start('n-1', { run: 1 })).toBe(id);
     byName(fake, id).succeed({});
-    expect(await failureOf(fake.ours.start('n-1', { run: 1 }))).toMatchObject({ name: 'ExecutionNameTaken' });
+    expect(await captureRejection(fake.ours.start('n-1', { run: 1 }))).toMatchObject({ name: 'ExecutionNameTaken' });
   });
 
   test('are described as they ended, and one that is not there is absent', async () => {
@@ -80,7 +80,7 @@ describe('executions', () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
     byName(fake, id).end('SOMETHING_NEW');
-    expect(await failureOf(fake.ours.describe(id))).toMatchObject({
+    expect(await captureRejection(fake.ours.describe(id))).toMatchObject({
       name: 'StepFunctionsUnavailable',
       message: expect.stringContaining('SOMETHING_NEW'),
     });
@@ -121,9 +121,9 @@ describe('executions', () => {
   ])('%s is a named error with what to do', async (type, status, name, kind) => {
     await using fake = await opened();
     fake.plan('StartExecution', { status, type }, 5);
-    const error = await failureOf(fake.ours.start('a', {}));
+    const error = await captureRejection(fake.ours.start('a', {}));
     expect(error).toMatchObject({ name, kind, message: expect.stringContaining(MACHINE) });
-    expect(said(error)).not.toContain('secret');
+    expect(dumpError(error)).not.toContain('secret');
   });
 
   test('that are throttled for a moment are asked again', async () => {
@@ -136,31 +136,31 @@ describe('executions', () => {
 describe('a redrive', () => {
   test('of a run whose slot was taken over stops at its next effect, and nothing of it is ever cited', async () => {
     await using fake = await opened();
-    const world = { vault: new MemoryVault(), keys: newKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
+    const world = { vault: new MemoryVault(), keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     const slot = '2026-11-01T00:00:00Z';
     // The first attempt claims, and is ended from outside before it starts a capture.
     fake.onStart = async (execution) => {
-      await stepsFor(world, execution).claim(execution.arn);
+      await createExecutionSteps(world, execution).claim(execution.arn);
       execution.end('ABORTED');
     };
     // A redrive goes on behind what was done: at the first capture, with the fence that was claimed.
     fake.onRedrive = async (execution) => {
-      const run = toyRun(slot);
+      const run = buildToyRun(slot);
       const { waves } = await planWaves(
         { run, fence: Fence.parse(1) },
-        { lookupProtocol: () => stepsFor(world, execution).ports.lookupProtocol() },
+        { lookupProtocol: () => createExecutionSteps(world, execution).ports.lookupProtocol() },
       );
       const [ticket] = waves.flat();
       if (ticket === undefined) throw new Error('no ticket');
-      await startCapture({ ticket, components: run.components }, stepsFor(world, execution).ports).then(
+      await startCapture({ ticket, components: run.components }, createExecutionSteps(world, execution).ports).then(
         () => execution.succeed({}),
         ({ name, message }: Error) => execution.fail(name, JSON.stringify({ errorMessage: message })),
       );
     };
-    const id = await fake.ours.start('first', { run: toyRun(slot) });
+    const id = await fake.ours.start('first', { run: buildToyRun(slot) });
     await untilEnded(fake.ours, id);
     const later = { ...world, now: () => new Date('2026-11-01T01:00:00Z') };
-    await backupToy(later, slot);
+    await runToyBackup(later, slot);
     const before = new Map(world.vault.objects);
     await fake.ours.redrive(id);
     expect(await untilEnded(fake.ours, id)).toMatchObject({ status: 'failed', error: { name: 'StaleFence' } });
@@ -170,7 +170,7 @@ describe('a redrive', () => {
   test('of one that did not fail is refused', async () => {
     await using fake = await opened();
     const id = await fake.ours.start('a', {});
-    expect(await failureOf(fake.ours.redrive(id))).toMatchObject({
+    expect(await captureRejection(fake.ours.redrive(id))).toMatchObject({
       name: 'StepFunctionsRefused',
       message: expect.stringContaining('ExecutionNotRedrivable'),
     });

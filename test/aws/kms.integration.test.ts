@@ -25,8 +25,8 @@ import {
 import { createKmsSigner } from '../../src/aws/kms-signer.ts';
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
-import { collect, cut, sample } from '../support/bytes.ts';
-import { failureOf, said } from '../support/said.ts';
+import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 const ARN = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-2222-3333-4444-555555555555';
 const CONTEXT = { network: 'acme', node: 'validator-1', slot: 's', component: 'identities', content: 'json' };
@@ -79,16 +79,16 @@ function readByTheDocument(file: Buffer, dataKey: Uint8Array): Buffer {
 }
 
 const seal = (client: KMSClient, plain: Uint8Array) =>
-  collect(createKmsEncryption(client, ARN).filter(CONTEXT)(cut(plain, 50_000)));
+  collect(createKmsEncryption(client, ARN).filter(CONTEXT)(splitIntoChunks(plain, 50_000)));
 
 describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])('gives back %i bytes, and forgets the data keys', async (size) => {
     const { client, given } = fakeKms();
-    const sealed = await seal(client, sample(size));
+    const sealed = await seal(client, createSampleBytes(size));
     const opened = await collect(
-      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(cut(sealed, 777)),
+      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(splitIntoChunks(sealed, 777)),
     );
-    expect(opened.equals(sample(size))).toBe(true);
+    expect(opened.equals(createSampleBytes(size))).toBe(true);
     expect(given.map((key) => key.every((byte) => byte === 0))).toEqual([true, true]);
   });
 
@@ -98,7 +98,7 @@ describe('createKmsEncryption', () => {
     mock
       .on(GenerateDataKeyCommand)
       .resolves({ KeyId: ARN, Plaintext: Buffer.from(key), CiphertextBlob: Buffer.from('wrapped') });
-    const sealed = await seal(client, sample(200_000));
+    const sealed = await seal(client, createSampleBytes(200_000));
     const [magic, header] = sealed.toString('latin1').split('\n');
     expect(magic).toBe('ledgerhold/kms-envelope/1');
     expect(JSON.parse(header ?? '')).toEqual({
@@ -108,16 +108,16 @@ describe('createKmsEncryption', () => {
       dataKey: Buffer.from('wrapped').toString('base64'),
       key: ARN,
     });
-    expect(readByTheDocument(sealed, key).equals(sample(200_000))).toBe(true);
+    expect(readByTheDocument(sealed, key).equals(createSampleBytes(200_000))).toBe(true);
     const byAlias = createKmsEncryption(client, 'alias/backups');
-    await collect(byAlias.filter(CONTEXT)(cut(sample(1), 1)));
+    await collect(byAlias.filter(CONTEXT)(splitIntoChunks(createSampleBytes(1), 1)));
     expect(byAlias.kmsKey?.()).toBe(ARN);
   });
 
   test('asks KMS with the context, and makes a data key for each file', async () => {
     const { client, mock } = fakeKms();
-    const one = await seal(client, sample(9));
-    const two = await seal(client, sample(9));
+    const one = await seal(client, createSampleBytes(9));
+    const two = await seal(client, createSampleBytes(9));
     expect(one.subarray(-25).equals(two.subarray(-25))).toBe(false);
     const calls = mock.commandCalls(GenerateDataKeyCommand).map(({ args }) => args[0].input);
     expect(calls).toEqual(Array(2).fill({ KeyId: ARN, KeySpec: 'AES_256', EncryptionContext: CONTEXT }));
@@ -125,18 +125,20 @@ describe('createKmsEncryption', () => {
 
   test('each single flipped bit is found', async () => {
     const { client } = fakeKms();
-    const sealed = await seal(client, sample(40));
+    const sealed = await seal(client, createSampleBytes(40));
     for (let bit = 0; bit < sealed.length * 8; bit++) {
       const flipped = Buffer.from(sealed);
       flipped[bit >> 3]! ^= 1 << (bit & 7);
-      const error = await failureOf(collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(flipped, 500))));
+      const error = await captureRejection(
+        collect(createEnvelopeDecryption(createKmsUnwrapper(client))(splitIntoChunks(flipped, 500))),
+      );
       expect(error).toBeInstanceOf(EnvelopeDamaged);
     }
   });
 
   test('cut, swapped and repeated chunks are found', async () => {
     const { client } = fakeKms();
-    const sealed = await seal(client, sample(3 * 65_536));
+    const sealed = await seal(client, createSampleBytes(3 * 65_536));
     const head = sealed.length - 3 * 65_552;
     const part = (n: number) => sealed.subarray(head + n * 65_552, head + (n + 1) * 65_552);
     const start = sealed.subarray(0, head);
@@ -149,13 +151,13 @@ describe('createKmsEncryption', () => {
     ];
     for (const parts of [...wrong, [part(0), part(2)], [part(0), part(1), part(2), part(2)]]) {
       const opened = collect(
-        createEnvelopeDecryption(createKmsUnwrapper(client))(cut(Buffer.concat([start, ...parts]), 9999)),
+        createEnvelopeDecryption(createKmsUnwrapper(client))(splitIntoChunks(Buffer.concat([start, ...parts]), 9999)),
       );
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
     for (const length of [0, 10, 26, head - 1, sealed.length - 1]) {
       const opened = collect(
-        createEnvelopeDecryption(createKmsUnwrapper(client))(cut(sealed.subarray(0, length), 9999)),
+        createEnvelopeDecryption(createKmsUnwrapper(client))(splitIntoChunks(sealed.subarray(0, length), 9999)),
       );
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
@@ -163,9 +165,9 @@ describe('createKmsEncryption', () => {
 
   test('a file of another node is told before its key is asked for', async () => {
     const { client, mock } = fakeKms();
-    const sealed = await seal(client, sample(9));
+    const sealed = await seal(client, createSampleBytes(9));
     const opened = collect(
-      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-2' })(cut(sealed, 100)),
+      createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-2' })(splitIntoChunks(sealed, 100)),
     );
     await expect(opened).rejects.toThrow("it was made for node 'validator-1'");
     expect(mock.commandCalls(DecryptCommand)).toHaveLength(0);
@@ -179,9 +181,9 @@ describe('createKmsEncryption', () => {
   ])('%s while sealing is %s', async (awsName, name, kind) => {
     const { client, mock } = fakeKms();
     mock.on(GenerateDataKeyCommand).rejects(awsError(awsName));
-    const error = await failureOf(seal(client, Buffer.from('sentinel')));
+    const error = await captureRejection(seal(client, Buffer.from('sentinel')));
     expect(error).toMatchObject({ name, kind });
-    expect(said(error)).not.toContain('sentinel');
+    expect(dumpError(error)).not.toContain('sentinel');
   });
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { queryDatabaseName } from '../../src/features/shared/effective-database.ts';
-import { loadedFrom } from '../support/sets/splice-backups.ts';
+import { loadFirstNode } from '../support/sets/splice-backups.ts';
 
 const { env } = process;
 
@@ -33,7 +33,7 @@ nodes:
       validator-app: { postgres: { url: 'postgres://u@h/validator' } }
       participant: { postgres: { url: 'postgres://u@h:1/old?sslmode=disable', database: { command: echo participant-4 } } }
 `;
-    const { prepared } = await loadedFrom({ yaml, env: { PATH: env['PATH'] ?? '' } });
+    const { prepared } = await loadFirstNode({ yaml, env: { PATH: env['PATH'] ?? '' } });
     expect(prepared.databases.get('participant')?.url).toBe('postgres://u@h:1/participant-4?sslmode=disable');
   });
 });

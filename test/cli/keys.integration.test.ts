@@ -12,7 +12,7 @@ import { createKeyFileSigner } from '../../src/local/key-file-signer.ts';
 import { getEndorsementKey, getPublicKeyKey } from '../../src/vault/layout.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { backupToy, type Keys, newKeys, toyProtocol } from '../support/sets/toy-sets.ts';
+import { generateKeys, type Keys, runToyBackup, toyProtocol } from '../support/sets/toy-sets.ts';
 
 const FIRST = '2026-11-01T00:00:00Z';
 const SECOND = '2026-11-02T00:00:00Z';
@@ -23,7 +23,7 @@ const cli = (...args: string[]) => runCli([...args, '--json'], { cwd, env: { URL
 const vault = () => createFolderVault(join(cwd, 'vault'));
 const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
 const configure = (signing: string) => writeFile(join(cwd, 'ledgerhold.yaml'), `${CONFIG}signing: ${signing}\n`);
-const seal = (keys: Keys, slot: string) => backupToy({ vault: vault(), keys, now: () => new Date(slot) }, slot);
+const seal = (keys: Keys, slot: string) => runToyBackup({ vault: vault(), keys, now: () => new Date(slot) }, slot);
 const prove = (...publicKeys: string[]) =>
   verifyVault({ vault: vault(), publicKeys, lookupProtocol: () => toyProtocol, depth: 'bytes' });
 const signing = async (): Promise<{ level: string; text: string; remedy?: string }[]> =>
@@ -42,7 +42,7 @@ nodes:
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-keys-'));
-  old = newKeys();
+  old = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), old.privateKey, { mode: 0o600 });
   await configure('{ keyFile: ./signing-key.pem }');
   await seal(old, FIRST);
@@ -68,7 +68,7 @@ describe('keys rotate', () => {
     expect([byEarlier.status, byEarlier.findings.map(({ code }) => code)]).toEqual(['proven', ['SIGNER_SUCCEEDED']]);
     expect(byEarlier.findings[0]?.text).toContain(await next.signer.fingerprint());
     expect(await prove(next.publicKey)).toMatchObject({ status: 'proven', findings: [] });
-    expect((await prove(newKeys().publicKey)).status).toBe('violated');
+    expect((await prove(generateKeys().publicKey)).status).toBe('violated');
   });
 
   test('endorses one next key, however often it is run, and leaves the present one as it is', async () => {
@@ -103,7 +103,7 @@ describe('keys rotate', () => {
 });
 
 test('who can write to the vault makes no key that anybody trusts', async () => {
-  const thief = newKeys();
+  const thief = generateKeys();
   await seal(thief, SECOND);
   const own = await old.signer.fingerprint();
   const theirs = await thief.signer.fingerprint();
@@ -119,7 +119,7 @@ test('who can write to the vault makes no key that anybody trusts', async () => 
 describe('a signing key that was lost', () => {
   let next: Keys;
   beforeEach(async () => {
-    next = newKeys();
+    next = generateKeys();
     await rename(join(cwd, 'signing-key.pem'), join(cwd, 'lost.pem'));
     await writeFile(join(cwd, 'signing-key.pem'), next.privateKey, { mode: 0o600 });
     await writeFile(join(cwd, 'old-public.pem'), old.publicKey);
@@ -187,7 +187,7 @@ describe('doctor', () => {
         .map(({ level }) => level);
     expect(await told()).toEqual(['ok', 'warn']);
     expect(await told('--public-key', await old.signer.fingerprint())).toEqual(['ok', 'ok']);
-    expect(await told('--public-key', await newKeys().signer.fingerprint())).toEqual(['ok', 'fail']);
+    expect(await told('--public-key', await generateKeys().signer.fingerprint())).toEqual(['ok', 'fail']);
   });
 
   test('warns of a signing key that a git repository would take', async () => {

@@ -6,8 +6,8 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 import { UsageError } from '../../src/features/shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../src/features/shared/vaults.ts';
 import { FORMAT_KEY } from '../../src/vault/layout.ts';
-import { failureOf } from '../support/said.ts';
-import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
+import { captureRejection } from '../support/said.ts';
+import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 
 describe('the address of a vault', () => {
   test.each([
@@ -36,11 +36,11 @@ describeWithMount('a vault on a disk of its own', () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {
-      await onSmallDisk(join(folder, 'disk'), '1m', async () => {
+      await withSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));
         await open();
       });
-      const failure = await failureOf(open());
+      const failure = await captureRejection(open());
       expect(failure).toBeInstanceOf(VaultUnavailable);
       expect(failure.message).toContain(`not mounted at ${join(folder, 'disk')}`);
       await rm(join(folder, '.ledgerhold', 'mounts.json'));
@@ -54,7 +54,7 @@ describeWithMount('a vault on a disk of its own', () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {
-      await onSmallDisk(join(folder, 'disk'), '1m', async () => {
+      await withSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));
         await rm(join(folder, 'disk', 'vault'), { recursive: true });
         expect(await (await open()).stat(FORMAT_KEY)).toBeUndefined();

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { getLeaseKey } from '../../src/vault/layout.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { backupToy, newKeys, toyRun, toySteps } from '../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 const now = new Date('2026-11-02T10:00:00Z');
 
@@ -17,15 +17,15 @@ describe('the verbs that read a vault', () => {
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verbs-'));
     const vault = createFolderVault(join(cwd, 'vault'));
-    const world = { vault, keys: newKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
-    await backupToy(world, '2026-11-01T00:00:00Z');
-    await backupToy({ ...world, now: () => new Date('2026-11-02T08:00:00Z') }, '2026-11-02T08:00:00Z', {
+    const world = { vault, keys: generateKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
+    await runToyBackup(world, '2026-11-01T00:00:00Z');
+    await runToyBackup({ ...world, now: () => new Date('2026-11-02T08:00:00Z') }, '2026-11-02T08:00:00Z', {
       reason: 'pre-upgrade',
     });
     await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
     await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
     await writeFile(join(cwd, 'own.pem'), world.keys.publicKey);
-    await writeFile(join(cwd, 'foreign.pem'), newKeys().publicKey);
+    await writeFile(join(cwd, 'foreign.pem'), generateKeys().publicKey);
   });
   afterAll(() => rm(cwd, { recursive: true, force: true }));
 
@@ -82,8 +82,8 @@ describe('the verbs that read a vault', () => {
 
   test('status tells a run that goes on and one that failed', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
-    const world = { vault, keys: newKeys(), now: () => now };
-    await toySteps(world, toyRun('2026-11-02T09:59:00Z')).claim();
+    const world = { vault, keys: generateKeys(), now: () => now };
+    await createToySteps(world, buildToyRun('2026-11-02T09:59:00Z')).claim();
     const running = await cli('status');
     expect(running.json()).toMatchObject({ nodes: [{ running: [{ slot: '2026-11-02T09:59:00Z', fence: 1 }] }] });
     await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));

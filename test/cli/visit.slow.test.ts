@@ -6,16 +6,16 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/
 import type { Vault } from '../../src/core/vault.ts';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import type { MemoryVault } from '../fakes/memory-vault.ts';
-import type { HistoryWorld } from '../support/chain/toy-history.ts';
+import type { HistoryFixture } from '../support/chain/toy-history.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { deliver, otherStory, threeRuns } from '../support/members/copy.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { copyMemberFiles, createThreeRunHistory, forkHistory } from '../support/members/copy.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
-let world: HistoryWorld;
+let world: HistoryFixture;
 let forked: Vault;
 beforeAll(async () => {
-  world = await threeRuns();
-  forked = await otherStory(world);
+  world = await createThreeRunHistory();
+  forked = await forkHistory(world);
 });
 
 let cwd: string;
@@ -26,7 +26,7 @@ beforeEach(async () => {
 afterEach(() => rm(cwd, { recursive: true }));
 
 const member = (name: string, upTo?: number, from: Vault = world.vault) =>
-  deliver(from, createFolderVault(join(cwd, name)), upTo);
+  copyMemberFiles(from, createFolderVault(join(cwd, name)), upTo);
 const verify = (...args: string[]) => runCli(['verify', '--public-key', 'public-key.pem', ...args, '--json'], { cwd });
 const visit = (name: string) => verify('--vault', name, '--remember', 'seen.json');
 const memory = () => readFile(join(cwd, 'seen.json'), 'utf8');
@@ -178,7 +178,7 @@ describe('two members', () => {
 
   test('cannot accuse each other with what nobody has signed', async () => {
     await member('bank-a');
-    const strangers = await threeRuns();
+    const strangers = await createThreeRunHistory();
     await member('strange', 3, strangers.vault);
     const found = await verify('--vault', 'bank-a', '--compare', 'strange');
     expect([found.exit, codes(found)]).toEqual([3, ['OTHER_UNPROVEN']]);
@@ -199,7 +199,7 @@ describe('two members', () => {
 
   test('of which one has another key are told so', async () => {
     await member('bank-a');
-    await writeFile(join(cwd, 'public-key.pem'), newKeys().publicKey);
+    await writeFile(join(cwd, 'public-key.pem'), generateKeys().publicKey);
     expect((await visit('bank-a')).exit).toBe(1);
   });
 });

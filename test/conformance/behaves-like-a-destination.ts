@@ -26,20 +26,20 @@ export interface DestinationKind {
 }
 
 const never = AbortSignal.any([]);
-const text = (words: string): Buffer => Buffer.from(words);
+const toBytes = (words: string): Buffer => Buffer.from(words);
 
 /** Deterministic bytes in which no two blocks are equal. */
-const noise = (size: number): Buffer =>
+const generateNoise = (size: number): Buffer =>
   createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(size));
 
-const itemOf = (key: string, bytes: Uint8Array): Deliverable => ({
+const buildItem = (key: string, bytes: Uint8Array): Deliverable => ({
   key,
   size: bytes.length,
   sha256: sha256(bytes),
   kind: 'file',
 });
 
-async function* chunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8Array> {
+async function* streamChunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
 }
 
@@ -59,12 +59,12 @@ export function behavesLikeADestination(
     afterAll(() => made.cleanup());
     const the = (): DestinationUnderTest => made;
 
-    putsOnce(the);
-    if (!overwritesUnseen) neverOverwrites(the);
-    hearsItsSignal(the);
-    if (!copies) endsWithItsReason(the);
-    if (readsBack) isReadBack(the);
-    else isNotRead(the);
+    testPuts(the);
+    if (!overwritesUnseen) testNoOverwrite(the);
+    testAbortBeforePut(the);
+    if (!copies) testFailedPuts(the);
+    if (readsBack) testReadBack(the);
+    else testReadDenied(the);
     test('a check can be made again, and finds nothing', async () => {
       expect(await the().destination.check()).toEqual([]);
       expect(await the().destination.check()).toEqual([]);
@@ -74,100 +74,104 @@ export function behavesLikeADestination(
 
 async function put(the: DestinationUnderTest, key: string, bytes: Uint8Array, signal = never): Promise<Stored> {
   await the.provide(key, bytes);
-  return the.destination.put(itemOf(key, bytes), () => chunks(bytes), signal);
+  return the.destination.put(buildItem(key, bytes), () => streamChunks(bytes), signal);
 }
 
-function putsOnce(the: () => DestinationUnderTest): void {
+function testPuts(the: () => DestinationUnderTest): void {
   test.each([0, 1, 60_000, 60_001, 6_000_001])('an object of %i bytes is put there whole', async (size) => {
-    const bytes = noise(size);
+    const bytes = generateNoise(size);
     expect((await put(the(), `put/${size}`, bytes)).outcome).toBe('written');
     expect((await the().held(`put/${size}`))?.equals(bytes)).toBe(true);
   });
 
   test('an object that has its bytes with it is put there, and nobody is asked for them', async () => {
-    const bytes = text('a document');
-    const item: Deliverable = { ...itemOf('put/document', bytes), kind: 'document', bytes };
+    const bytes = toBytes('a document');
+    const item: Deliverable = { ...buildItem('put/document', bytes), kind: 'document', bytes };
     // A folder destination still requests the body, so the caller must supply it.
-    const body = () => chunks(bytes);
+    const body = () => streamChunks(bytes);
     expect((await the().destination.put(item, body, never)).outcome).toBe('written');
     expect(await the().held('put/document')).toEqual(bytes);
   });
 
   test('objects side by side do not mix', async () => {
-    const bodies = Array.from({ length: 12 }, (_, n) => Buffer.concat([text(`${n}`), noise(70_000)]));
+    const bodies = Array.from({ length: 12 }, (_, n) => Buffer.concat([toBytes(`${n}`), generateNoise(70_000)]));
     await Promise.all(bodies.map((body, n) => put(the(), `side/${n}`, body)));
     for (const [n, body] of bodies.entries()) expect((await the().held(`side/${n}`))?.equals(body)).toBe(true);
   });
 }
 
-function neverOverwrites(the: () => DestinationUnderTest): void {
+function testNoOverwrite(the: () => DestinationUnderTest): void {
   test('a second put of an object says that it is there, and changes nothing', async () => {
-    await put(the(), 'twice', text('once'));
-    expect((await put(the(), 'twice', text('once'))).outcome).not.toBe('written');
-    expect(await the().held('twice')).toEqual(text('once'));
+    await put(the(), 'twice', toBytes('once'));
+    expect((await put(the(), 'twice', toBytes('once'))).outcome).not.toBe('written');
+    expect(await the().held('twice')).toEqual(toBytes('once'));
   });
 
   test('what lies there with other bytes stays, and is never called the same or written', async () => {
-    await the().plant('planted', text('theirs'));
-    const outcome = await put(the(), 'planted', text('ours')).then(
+    await the().plant('planted', toBytes('theirs'));
+    const outcome = await put(the(), 'planted', toBytes('ours')).then(
       (stored) => stored.outcome,
       (error: unknown) => (error instanceof MemberRefused ? error.fault.name : error),
     );
     expect(['there', 'TAMPERED']).toContain(outcome);
-    expect(await the().held('planted')).toEqual(text('theirs'));
+    expect(await the().held('planted')).toEqual(toBytes('theirs'));
   });
 
   test('of ten puts of a key at once exactly one has written it', async () => {
-    const bytes = noise(200_000);
+    const bytes = generateNoise(200_000);
     await the().provide('race', bytes);
     const ends = await Promise.all(
-      Array.from({ length: 10 }, () => the().destination.put(itemOf('race', bytes), () => chunks(bytes), never)),
+      Array.from({ length: 10 }, () =>
+        the().destination.put(buildItem('race', bytes), () => streamChunks(bytes), never),
+      ),
     );
     expect(ends.filter(({ outcome }) => outcome === 'written')).toHaveLength(1);
     expect((await the().held('race'))?.equals(bytes)).toBe(true);
   });
 }
 
-function hearsItsSignal(the: () => DestinationUnderTest): void {
+function testAbortBeforePut(the: () => DestinationUnderTest): void {
   test('a signal that has aborted before is heard first: no body is asked for', async () => {
     const signal = AbortSignal.abort(new Error('too late'));
-    const bytes = text('x');
+    const bytes = toBytes('x');
     await the().provide('aborted/before', bytes);
     let asked = false;
     const body = () => {
       asked = true;
-      return chunks(bytes);
+      return streamChunks(bytes);
     };
-    await expect(the().destination.put(itemOf('aborted/before', bytes), body, signal)).rejects.toBe(signal.reason);
+    await expect(the().destination.put(buildItem('aborted/before', bytes), body, signal)).rejects.toBe(signal.reason);
     expect(asked).toBe(false);
     expect(await the().held('aborted/before')).toBeUndefined();
   });
 }
 
-function endsWithItsReason(the: () => DestinationUnderTest): void {
+function testFailedPuts(the: () => DestinationUnderTest): void {
   test('a body that fails leaves nothing, and its reason; the key is free after', async () => {
     for (const size of [0, 100, 3_000_000]) {
       const reason = Object.assign(new Error('the vault is away'), { code: 'ECONNRESET' });
-      const bytes = noise(3_000_001);
-      async function* failing(): AsyncGenerator<Uint8Array> {
-        yield* chunks(bytes.subarray(0, size));
+      const bytes = generateNoise(3_000_001);
+      async function* streamThenFail(): AsyncGenerator<Uint8Array> {
+        yield* streamChunks(bytes.subarray(0, size));
         throw reason;
       }
       const key = `failed/${size}`;
-      await expect(the().destination.put(itemOf(key, bytes), failing, never)).rejects.toBe(reason);
+      await expect(the().destination.put(buildItem(key, bytes), streamThenFail, never)).rejects.toBe(reason);
       expect(await the().held(key)).toBeUndefined();
       expect((await put(the(), key, bytes)).outcome).toBe('written');
     }
   });
 
   test('a body that finds itself damaged at its very end leaves nothing', async () => {
-    const bytes = noise(300_000);
+    const bytes = generateNoise(300_000);
     const damaged = new HistoryDamaged('not what was sealed', 'Verify.');
-    async function* lying(): AsyncGenerator<Uint8Array> {
-      yield* chunks(bytes);
+    async function* streamThenReportDamage(): AsyncGenerator<Uint8Array> {
+      yield* streamChunks(bytes);
       throw damaged;
     }
-    await expect(the().destination.put(itemOf('damaged', bytes), lying, never)).rejects.toBe(damaged);
+    await expect(the().destination.put(buildItem('damaged', bytes), streamThenReportDamage, never)).rejects.toBe(
+      damaged,
+    );
     expect(await the().held('damaged')).toBeUndefined();
   });
 
@@ -175,32 +179,34 @@ function endsWithItsReason(the: () => DestinationUnderTest): void {
     for (const size of [0, 100, 3_000_000]) {
       const controller = new AbortController();
       const reason = Object.assign(new Error('interrupted'), { code: 'ECONNRESET' });
-      const bytes = noise(3_000_001);
-      async function* stalling(): AsyncGenerator<Uint8Array> {
-        yield* chunks(bytes.subarray(0, size));
+      const bytes = generateNoise(3_000_001);
+      async function* streamThenStall(): AsyncGenerator<Uint8Array> {
+        yield* streamChunks(bytes.subarray(0, size));
         setTimeout(() => controller.abort(reason), 10);
         await new Promise(() => {});
       }
       const key = `aborted/${size}`;
-      await expect(the().destination.put(itemOf(key, bytes), stalling, controller.signal)).rejects.toBe(reason);
+      await expect(the().destination.put(buildItem(key, bytes), streamThenStall, controller.signal)).rejects.toBe(
+        reason,
+      );
       expect(await the().held(key)).toBeUndefined();
     }
   });
 }
 
-function isReadBack(the: () => DestinationUnderTest): void {
+function testReadBack(the: () => DestinationUnderTest): void {
   test('what can be read back is what was put there; what is absent is undefined', async () => {
     const { destination } = the();
-    await put(the(), 'read/back', text('read me'));
+    await put(the(), 'read/back', toBytes('read me'));
     const read = await destination.read?.('read/back', never);
-    expect(Buffer.concat(await Array.fromAsync(read ?? []))).toEqual(text('read me'));
+    expect(Buffer.concat(await Array.fromAsync(read ?? []))).toEqual(toBytes('read me'));
     expect(await destination.read?.('read/absent', never)).toBeUndefined();
   });
 }
 
-function isNotRead(the: () => DestinationUnderTest): void {
+function testReadDenied(the: () => DestinationUnderTest): void {
   test('what may not be read is undefined, like what is absent, and no fault', async () => {
-    await put(the(), 'read/closed', text('closed'));
+    await put(the(), 'read/closed', toBytes('closed'));
     expect(await the().destination.read?.('read/closed', never)).toBeUndefined();
     expect(await the().destination.read?.('read/absent', never)).toBeUndefined();
   });

@@ -5,17 +5,17 @@ import type { SetNode } from '../../src/protocols/node-schema.ts';
 /** Tests what the config and the CLI require of a set-based ledger. `sample` is an entry of the config's `nodes`. */
 export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
   const { name, protocol } = ledger;
-  const node = () => ledger.node?.parse(sample) as unknown as SetNode;
+  const parseSampleNode = () => ledger.node?.parse(sample) as unknown as SetNode;
 
   describe(`${name} behaves like a ledger`, () => {
     test('its protocol, and its nodes in the config, have its name', () => {
       expect(protocol.name).toBe(name);
-      expect(node().protocol).toBe(name);
+      expect(parseSampleNode().protocol).toBe(name);
     });
 
     test('its own code captures components that are no databases, those that a node must have at least', () => {
       const roles = Object.entries(protocol.roles).filter(([, { kind }]) => kind !== 'database');
-      const fetched = (ledger.fetched?.(node()) ?? []).map(({ component }) => component);
+      const fetched = (ledger.fetched?.(parseSampleNode()) ?? []).map(({ component }) => component);
       expect(roles.map(([role]) => role)).toEqual(expect.arrayContaining(fetched));
       expect(fetched).toEqual(
         expect.arrayContaining(roles.flatMap(([role, { required }]) => (required ? [role] : []))),
@@ -23,14 +23,14 @@ export function behavesLikeALedger(ledger: SetLedger, sample: object): void {
     });
 
     test('people and receipts are told who is asked for a component', () => {
-      for (const { source, call } of ledger.fetched?.(node()) ?? []) {
+      for (const { source, call } of ledger.fetched?.(parseSampleNode()) ?? []) {
         for (const text of [source.kind, source.at, call]) expect(text).not.toBe('');
       }
     });
 
     test('a Lambda finds the function for each component that it is told to capture', () => {
       const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
-      for (const { component, onAws } of ledger.fetched?.({ ...node(), vpc }) ?? []) {
+      for (const { component, onAws } of ledger.fetched?.({ ...parseSampleNode(), vpc }) ?? []) {
         if (!('fetched' in onAws)) continue;
         expect(onAws.fetched.protocol).toBe(name);
         expect(ledger.onAws).toMatchObject({ name, captures: { [component]: expect.any(Function) } });

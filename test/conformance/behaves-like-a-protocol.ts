@@ -52,7 +52,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
 
     test('whatever a database answers, it is read without a throw and never as a number that it did not say', () => {
       fc.assert(
-        fc.property(fc.constantFrom(...declared), anyFacts(protocol), (role, facts) => {
+        fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
           if (reading.status !== 'known') return;
           const said = JSON.stringify(facts);
@@ -85,7 +85,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       'a %s whose schema has changed reads the same positions or unknown, never other ones',
       (role, facts) => {
         const before = protocol.positions.read(role, facts);
-        for (const altered of alterations(protocol, facts)) {
+        for (const altered of listAlteredFacts(protocol, facts)) {
           const after = protocol.positions.read(role, altered);
           // Data about other nodes may be missing after the schema change, but must never differ.
           if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
@@ -96,7 +96,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
 }
 
 /** The same facts with one table or one column gone, or with too many rows to read. */
-function alterations({ positions }: Protocol, facts: Facts): Facts[] {
+function listAlteredFacts({ positions }: Protocol, facts: Facts): Facts[] {
   return positions.queries.flatMap(({ as, table, columns, max }) => {
     const name = as ?? table;
     const answers: FactAnswer[][] = [
@@ -110,7 +110,7 @@ function alterations({ positions }: Protocol, facts: Facts): Facts[] {
   });
 }
 
-function anyFacts({ positions }: Protocol): fc.Arbitrary<Facts> {
+function createFactsArbitrary({ positions }: Protocol): fc.Arbitrary<Facts> {
   const value = fc.oneof(
     fc.constant(null),
     fc.bigInt().map(String),

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { parseAllowedMachine } from '../../src/core/allowed-asl.ts';
-import { emitted } from '../support/workflows.ts';
+import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 /** The states that the faults below are put into. */
 function parts() {
-  const definition = emitted('backup');
+  const definition = loadBuiltWorkflow('backup');
   const { States } = definition;
   const waves = States['Wave after wave'];
   const inner = waves.ItemProcessor.States['Side by side'];
@@ -24,7 +24,7 @@ function parts() {
 type Parts = ReturnType<typeof parts>;
 
 test('the backup is allowed', () => {
-  expect(() => parseAllowedMachine(emitted('backup'))).not.toThrow();
+  expect(() => parseAllowedMachine(loadBuiltWorkflow('backup'))).not.toThrow();
 });
 
 describe('a definition is refused', () => {

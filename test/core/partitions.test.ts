@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { validateBucketClaim } from '../../src/core/members/bucket-names.ts';
+import { validateSubmittedBucket } from '../../src/core/members/bucket-names.ts';
 import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '../../src/core/members/policy.ts';
 import { buildMemberCloudFormation } from '../../src/core/members/template.ts';
 import { NetworkName } from '../../src/core/names.ts';
@@ -40,8 +40,8 @@ describe('a member of a network in GovCloud', () => {
 
   test('may register buckets there, and nowhere else', () => {
     const claim = { bucket: 'bank-a', account: '111111111111', partition: 'aws-us-gov' };
-    expect(validateBucketClaim({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
-    expect(validateBucketClaim({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);
+    expect(validateSubmittedBucket({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
+    expect(validateSubmittedBucket({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);
   });
 });
 

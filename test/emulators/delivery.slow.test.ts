@@ -2,17 +2,17 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { SUSPENDED_BY_HAND } from '../../src/core/members/members.ts';
-import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
+import { MANUAL_SUSPENSION_FAULT } from '../../src/core/members/members.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
-import { soon } from '../support/processes.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 
 /**
  * Not shown here: that bytes go from one account to another (members are in the operator's own; four parties on versitygw
  * show it), and that AWS keeps what the emulator is taught of it: conditions of a write, of a copy and of its policy.
  */
-describeWith('ministack', 'the delivery to members, deployed where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'the delivery to members, deployed where IAM decides about every call', (python) => {
   let world: DeployedMembers;
   let day = 0;
   const seal = () => world.seal(`2026-11-${String(10 + day++)}T00:00:00Z`);
@@ -50,7 +50,7 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
     const before = (await world.starts()).length;
     await world.setHourly('ENABLED', 'rate(1 minute)');
     try {
-      await soon(() => isWhole('bank-b'), 'a delivery by schedule', 200);
+      await pollUntilDefined(() => isWhole('bank-b'), 'a delivery by schedule', 200);
     } finally {
       await world.setHourly('DISABLED');
     }
@@ -60,7 +60,7 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
   test('a seal starts it: the deployed workflow of the chain exports from a node, and the member has it', async () => {
     await joined('bank-c');
     expect(await seal()).toEqual({ status: 'SUCCEEDED' });
-    await soon(() => isWhole('bank-c'), 'a delivery after a seal', 200);
+    await pollUntilDefined(() => isWhole('bank-c'), 'a delivery after a seal', 200);
     expect((await world.starts())[0]).toMatch(/^consortium-2026-11-\d\dT000000Z-/);
     expect(await verified('bank-c')).toMatchObject({ status: 0, json: { ok: true } });
   });
@@ -69,7 +69,7 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
     await joined('bank-d');
     await joined('bank-e');
     await world.act('bank-d', { what: 'set', environmentBackupTarget: false });
-    const fault = { name: SUSPENDED_BY_HAND, message: 'a person has said so', remedy: 'Resume it.' };
+    const fault = { name: MANUAL_SUSPENSION_FAULT, message: 'a person has said so', remedy: 'Resume it.' };
     await world.act('bank-e', { what: 'suspend', fault });
     expect(await seal()).toEqual({ status: 'SUCCEEDED' });
     expect(await world.deliver()).toEqual({ status: 'SUCCEEDED' });
@@ -114,7 +114,7 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
   });
 
   /** `ledgerhold verify --vault s3://…` of a member's share, by whoever may read its bucket. */
-  async function verified(member: string): Promise<Said> {
+  async function verified(member: string): Promise<ProgramResult> {
     const { AWS_ENDPOINT_URL: endpoint, ...env } = world.ministack.env;
     const file = join(world.ministack.home, 'public-key.pem');
     for await (const { key } of world.vault.list('keys/')) {
@@ -126,6 +126,6 @@ describeWith('ministack', 'the delivery to members, deployed where IAM decides a
       cwd: world.ministack.home,
       env: { ...env, AWS_ENDPOINT_URL_S3: endpoint },
     });
-    return ended(child);
+    return waitForResult(child);
   }
 });

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { getKeyAlias } from '../../src/core/deployed-names.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
-import { encryptBucket, ledgerhold, removeStacks } from '../support/emulators/operator.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
+import { encryptBucket, removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
 
 const MEMBERS = ['bank-a', 'bank-b'];
 
 /** `docs/deploy.md`, "Remove everything" and "Deploy again", with the commands that stand there. */
-describeWith('ministack', 'a network that is removed and deployed again', (python) => {
+describeWithEmulator('ministack', 'a network that is removed and deployed again', (python) => {
   let world: DeployedMembers;
 
   beforeAll(async () => {
@@ -27,13 +27,13 @@ describeWith('ministack', 'a network that is removed and deployed again', (pytho
     const file = join(world.ministack.home, 'ledgerhold.yaml');
     const text = await readFile(file, 'utf8');
     await writeFile(file, text.replaceAll(/^(vault|encryption|signing): .*\n/gm, ''));
-    expect(await ledgerhold(world.ministack, 'init', '--outputs', 'outputs.json')).toMatchObject({ status: 0 });
+    expect(await runLedgerhold(world.ministack, 'init', '--outputs', 'outputs.json')).toMatchObject({ status: 0 });
     const [vault = ''] = (await world.app.output('Vault')).replace('s3://', '').split('/');
     await encryptBucket(world.ministack, vault, getKeyAlias('acme', 'Vault'));
     const names = (await world.app.cdk('list')).match(/^Ledgerhold-\S+$/gm) ?? [];
     expect(names.length).toBeGreaterThan(2);
     await removeStacks(world.ministack, world.app, names);
-    expect((await ledgerhold(world.ministack, 'init', '--retained')).json).toMatchObject({ ok: true });
+    expect((await runLedgerhold(world.ministack, 'init', '--retained')).json).toMatchObject({ ok: true });
     await world.app.cdk('deploy', '--all', '--require-approval', 'never');
     await world.setHourly('DISABLED');
 
@@ -51,7 +51,7 @@ describeWith('ministack', 'a network that is removed and deployed again', (pytho
       const held = await Array.fromAsync(world.share(member).list('chain/consortium/manifests/'));
       expect(held.filter((each) => each.key.endsWith('.json'))).toHaveLength(manifests);
       const vault = `s3://${member}-files/ledgerhold/acme/${member}/`;
-      const said = await ledgerhold(world.ministack, 'verify', '--vault', vault, '--public-key', 'public-key.pem');
+      const said = await runLedgerhold(world.ministack, 'verify', '--vault', vault, '--public-key', 'public-key.pem');
       expect(said).toMatchObject({ status: 0, json: { ok: true } });
     }
   }

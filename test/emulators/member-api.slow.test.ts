@@ -5,10 +5,10 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { readMemberVersions } from '../../src/vault/members/members.ts';
-import { type DeployedApp, deployedApp } from '../support/emulators/deployed-app.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
-import { type Credentials, signedCall } from '../support/emulators/signed-call.ts';
+import { type Credentials, sendSignedRequest } from '../support/emulators/signed-call.ts';
 import { ToyHistory } from '../support/members/toy-deliveries.ts';
 
 /**
@@ -34,13 +34,13 @@ members:
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
-describeWith('ministack', 'the API of members, deployed where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'the API of members, deployed where IAM decides about every call', (python) => {
   let ministack: Ministack;
   let app: DeployedApp;
 
   beforeAll(async () => {
     ministack = await startMinistack(python, { enforced: true });
-    app = await deployedApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
     await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
     await app.cdk('deploy', '--all', '--require-approval', 'never');
   });
@@ -63,7 +63,7 @@ describeWith('ministack', 'the API of members, deployed where IAM decides about 
   const call = async (credentials: Credentials | undefined, method: string, path: string, body?: unknown) => {
     const [, api] = /\/\/(\w+)\./.exec(await app.output('Url')) ?? [];
     const at = { url: `${ministack.endpoint}/_aws/execute-api/${api}/v1`, region: REGION, credentials };
-    const { status, text } = await signedCall(at, method, path, {
+    const { status, text } = await sendSignedRequest(at, method, path, {
       agent: ministack.connection.requestHandler.httpsAgent,
       body,
     });

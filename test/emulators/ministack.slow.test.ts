@@ -10,13 +10,13 @@ import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createSchedule, toSlot } from '../../src/core/schedule.ts';
 import { readLatestLease } from '../../src/vault/leases.ts';
-import { watchedNetwork } from '../support/alarms/watched-network.ts';
-import { type DeployedNetwork, deployNetwork, runAt } from '../support/emulators/deployed-network.ts';
-import { keysOf, verifiedByAddress, verifiedInAFolder } from '../support/emulators/deployed-vault.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { createWatchedNetwork } from '../support/alarms/watched-network.ts';
+import { buildRunRequest, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
+import { listVaultKeys, verifyBucketVault, verifyFolderCopy } from '../support/emulators/deployed-vault.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { withholdGrant } from '../support/emulators/withhold-grant.ts';
 
-describeWith('ministack', 'the app, deployed to MiniStack as anybody deploys it', (python) => {
+describeWithEmulator('ministack', 'the app, deployed to MiniStack as anybody deploys it', (python) => {
   let network: DeployedNetwork;
   let cloudFormation: CloudFormationClient;
   const StackName = 'Ledgerhold-acme';
@@ -32,27 +32,27 @@ describeWith('ministack', 'the app, deployed to MiniStack as anybody deploys it'
   });
 
   test('a run by its ARN snapshots the databases in order and seals a set, which anybody proves offline', async () => {
-    expect(await network.run({ run: runAt('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     const { DBSnapshots = [] } = await network.rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
     expect(DBSnapshots.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier).toSorted()).toEqual([
       'acme-mediator',
       'acme-participant',
     ]);
-    expect(await verifiedByAddress(network)).toMatchObject({ status: 0, json: { ok: true } });
-    expect(await verifiedInAFolder(network)).toMatchObject({ status: 0, json: { ok: true } });
+    expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true } });
+    expect(await verifyFolderCopy(network)).toMatchObject({ status: 0, json: { ok: true } });
   });
 
   test('the same slot again changes nothing, nor does retention', async () => {
-    const before = await keysOf(network);
-    expect(await network.run({ run: runAt('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
+    const before = await listVaultKeys(network);
+    expect(await network.run({ run: buildRunRequest('2026-11-24T16:00:00Z') })).toMatchObject({ status: 'SUCCEEDED' });
     expect(await network.retain()).toMatchObject({ status: 'SUCCEEDED' });
-    expect(await keysOf(network)).toEqual(before);
+    expect(await listVaultKeys(network)).toEqual(before);
   });
 
   test('a run without its database fails by name, its lease says why, and the next one heals', async () => {
     const slot = '2026-11-24T20:00:00Z';
     const run = {
-      ...runAt(slot),
+      ...buildRunRequest(slot),
       components: [
         { component: 'participant', role: 'participant' },
         { component: 'sequencer', role: 'sequencer' },
@@ -61,14 +61,14 @@ describeWith('ministack', 'the app, deployed to MiniStack as anybody deploys it'
     expect(await network.run({ run })).toMatchObject({ status: 'FAILED', error: 'NotInLambda' });
     const lease = await readLatestLease(network.vault, 'synchronizer-1', slot);
     expect(lease?.value).toMatchObject({ state: 'failed', error: { name: 'NotInLambda' } });
-    expect(await network.run({ run: runAt(slot) })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest(slot) })).toMatchObject({ status: 'SUCCEEDED' });
   });
 
   test('a slot that is no slot, such as the placeholder that a scheduler did not fill in, starts nothing', async () => {
-    const before = await keysOf(network);
-    const ended = await network.run({ run: { ...runAt('any'), slot: '<aws.scheduler.scheduled-time>' } });
+    const before = await listVaultKeys(network);
+    const ended = await network.run({ run: { ...buildRunRequest('any'), slot: '<aws.scheduler.scheduled-time>' } });
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotASlot' });
-    expect(await keysOf(network)).toEqual(before);
+    expect(await listVaultKeys(network)).toEqual(before);
   });
 
   test('deploys again without a change', async () => {
@@ -91,7 +91,7 @@ describeWith('ministack', 'the app, deployed to MiniStack as anybody deploys it'
   });
 });
 
-describeWith('ministack', 'the app, where IAM decides about every call', (python) => {
+describeWithEmulator('ministack', 'the app, where IAM decides about every call', (python) => {
   let network: DeployedNetwork;
   let iam: IAMClient;
 
@@ -107,9 +107,9 @@ describeWith('ministack', 'the app, where IAM decides about every call', (python
 
   test('the roles of the stack are enough for a run, for retention and for the watchdog', async () => {
     const due = toSlot(createSchedule(4 * 3600, 'UTC').last(new Date()));
-    expect(await network.run({ run: runAt(due) })).toEqual({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest(due) })).toEqual({ status: 'SUCCEEDED' });
     expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
-    const watched = await watchedNetwork(network);
+    const watched = await createWatchedNetwork(network);
     // The workflow goes on where the step fails: its own log tells.
     expect(await watched.saidBy('RetainNode')).toEqual(['started', 'ended']);
     // What the watchdog may not look at it gives no value, and that is an alarm.
@@ -125,7 +125,7 @@ describeWith('ministack', 'the app, where IAM decides about every call', (python
   ])('without one grant a run fails: %s may not %s', async (name, action) => {
     const grantAgain = await withholdGrant(iam, name, action);
     try {
-      const ended = await network.run({ run: runAt('2026-11-24T17:00:00Z') });
+      const ended = await network.run({ run: buildRunRequest('2026-11-24T17:00:00Z') });
       expect(ended.status).toBe('FAILED');
       expect(`${ended.error} ${ended.cause}`).toContain('AccessDenied');
     } finally {

@@ -13,18 +13,18 @@ import { buildDrillTags, buildDrillTarget } from '../../src/core/drills/copies.t
 import { getNextCopyStep, type RdsTarget } from '../../src/core/restore/rds.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';
-import { capturedTarget, type RdsPlace } from '../support/snapshots/rds-copies.ts';
+import { captureRestoreTarget, type RdsFixture } from '../support/snapshots/rds-copies.ts';
 
 const LOGIN = { MasterUsername: 'canton', MasterUserPassword: 'a-password-of-this-test' };
 const DRILL = { network: 'acme', node: 'ledger', began: '2026-11-01T00:00:00.000Z' };
 const during = { now: () => new Date(DRILL.began) };
 
-describeWith('moto', 'copies of drills, by Moto', (python) => {
+describeWithEmulator('moto', 'copies of drills, by Moto', (python) => {
   let moto: Moto;
   let client: RDSClient;
-  const place = (): RdsPlace => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });
+  const place = (): RdsFixture => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });
 
   beforeAll(async () => {
     moto = await startMoto(python, []);
@@ -63,7 +63,7 @@ describeWith('moto', 'copies of drills, by Moto', (python) => {
 
   /** Moto has neither the subnet group nor the security group of the stack. */
   async function targetOf(kind: 'instance' | 'cluster', id: string): Promise<RdsTarget> {
-    const { snapshot } = await capturedTarget({ kind, id }, id, place());
+    const { snapshot } = await captureRestoreTarget({ kind, id }, id, place());
     const target = buildDrillTarget(snapshot, { subnetGroup: '', securityGroup: '' }, sha256);
     const { subnetGroup: _, ...settings } = target.snapshot.settings;
     return { ...target, snapshot: { ...target.snapshot, settings: { ...settings, securityGroups: [] } } };

@@ -11,16 +11,16 @@ import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
 import { formatIsoSeconds, Instant } from '../../src/core/names.ts';
 import { hasSnapshotTags } from '../../src/core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';
-import { capturedTarget, type RdsPlace, restored } from '../support/snapshots/rds-copies.ts';
+import { captureRestoreTarget, type RdsFixture, runRestoreSteps } from '../support/snapshots/rds-copies.ts';
 
 const LOGIN = { MasterUsername: 'canton', MasterUserPassword: 'a-password-of-this-test' };
 
-describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) => {
+describeWithEmulator('moto', 'snapshots of RDS and their restores, by Moto', (python) => {
   let moto: Moto;
   let client: RDSClient;
-  const place = (): RdsPlace => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });
+  const place = (): RdsFixture => ({ client, vault: new MemoryVault(), now: () => new Date(), pass: () => {} });
 
   beforeAll(async () => {
     moto = await startMoto(python, []);
@@ -77,13 +77,13 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     ['cluster', 'aurora', 'aurora-postgresql', ['restore', 'add-instance', 'done']],
     ['cluster', 'multi-az', 'postgres', ['restore', 'done']],
   ] as const)('%s %s is captured, known by its tags and restored beside itself', async (kind, id, engine, steps) => {
-    const target = await capturedTarget({ kind, id }, `${id}-node-1-1`, place());
+    const target = await captureRestoreTarget({ kind, id }, `${id}-node-1-1`, place());
     expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
     const found = await createSnapshotCopies(client).snapshot(target);
     expect([found?.status, hasSnapshotTags(target, found?.tags ?? {})]).toEqual(['available', true]);
-    const copy = await restored(target, place());
+    const copy = await runRestoreSteps(target, place());
     expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
-    expect((await restored(target, place())).steps).toEqual(['done']);
+    expect((await runRestoreSteps(target, place())).steps).toEqual(['done']);
   });
 
   test.each([
@@ -98,19 +98,19 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     expect(reach.now).toBeGreaterThan(asked - 1000);
     expect(reach.now).toBeLessThan(Date.now() + 1000);
     expect(reach.from).toBeLessThanOrEqual(reach.to);
-    const captured = await capturedTarget({ kind, id }, `${id}-at-a-time`, place());
+    const captured = await captureRestoreTarget({ kind, id }, `${id}-at-a-time`, place());
     const log = { source: id, to: Instant.parse(formatIsoSeconds(reach.to - 1000)) };
-    const copy = await restored({ ...captured, log }, place());
+    const copy = await runRestoreSteps({ ...captured, log }, place());
     expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(`${id}-at-a-time`) } } });
     expect(copy.found?.tags).toMatchObject({ 'ledgerhold:restored-to': log.to });
-    expect((await restored({ ...captured, log }, place())).steps).toEqual(['done']);
+    expect((await runRestoreSteps({ ...captured, log }, place())).steps).toEqual(['done']);
   });
 
   test('a cluster’s snapshot that is gone is missed, and nothing is restored of it', async () => {
-    const target = await capturedTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());
+    const target = await captureRestoreTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());
     const { id } = target.snapshot;
     await client.send(new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id }));
     expect(await createSnapshotCopies(client).snapshot(target)).toBeUndefined();
-    await expect(restored(target, place())).rejects.toMatchObject({ code: 'DBClusterSnapshotNotFound' });
+    await expect(runRestoreSteps(target, place())).rejects.toMatchObject({ code: 'DBClusterSnapshotNotFound' });
   });
 });

@@ -14,11 +14,11 @@ import { type AllowedMachine, parseAllowedMachine } from '../../src/core/allowed
 import { Ticket } from '../../src/core/sets/run.ts';
 import { type AnyStep, parseStepInput, toCamelCase } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
-import { execute } from '../support/emulators/deployed-app.ts';
-import { runAt } from '../support/emulators/deployed-network.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { runStateMachine } from '../support/emulators/deployed-app.ts';
+import { buildRunRequest } from '../support/emulators/deployed-network.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';
-import { emitted } from '../support/workflows.ts';
+import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 const contracts: readonly AnyStep[] = [
   claimSlot,
@@ -32,7 +32,7 @@ const contracts: readonly AnyStep[] = [
   failRun,
 ];
 const DIGEST = 'a'.repeat(64);
-const run = runAt('2026-11-24T16:00:00Z');
+const run = buildRunRequest('2026-11-24T16:00:00Z');
 
 /** Polls once without an end; its ticket says to wait a second. */
 const ticket = (component: string): Ticket => {
@@ -87,10 +87,10 @@ const captured = (component: string) => [
 const AWAY = new VaultUnavailable('the vault does not answer', 'Wait.');
 const pause = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
-describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
+describeWithEmulator('moto', 'the deployed definition, executed by Moto', (python) => {
   let moto: Moto;
   let backup: string;
-  const definition = (): AllowedMachine => parseAllowedMachine(emitted('backup'));
+  const definition = (): AllowedMachine => parseAllowedMachine(loadBuiltWorkflow('backup'));
 
   beforeAll(async () => {
     moto = await startMoto(
@@ -107,7 +107,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
   test('captures wave after wave, waits between polls, and seals', async () => {
     const { functions, names, calls } = steps();
     moto.become(functions);
-    expect(await execute(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
     const both = [...captured('participant'), ...captured('mediator')];
     expect(names()).toEqual(['claimSlot', 'preflight', 'planWaves', ...both, 'sealManifest', 'promoteIdentities']);
     expect(calls[0]?.input).toMatchObject({ holder: expect.stringContaining(':execution:backup:') });
@@ -118,7 +118,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
       if (call === 'startCapture participant' && times < 3) throw AWAY;
     });
     moto.become(functions);
-    expect(await execute(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
     expect(names().filter((name) => name === 'startCapture participant')).toHaveLength(3);
   });
 
@@ -127,7 +127,10 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
       if (call === 'startCapture participant') throw AWAY;
     });
     moto.become(functions);
-    expect(await execute(moto.sfn, backup, { run })).toMatchObject({ status: 'FAILED', error: 'VaultUnavailable' });
+    expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({
+      status: 'FAILED',
+      error: 'VaultUnavailable',
+    });
     expect(names()).toEqual([
       'claimSlot',
       'preflight',
@@ -142,7 +145,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
       if (call === 'startCapture mediator') throw new NotInLambda('no Lambda can dump it', 'Dump it elsewhere.');
     });
     moto.become(functions);
-    const ended = await execute(moto.sfn, backup, { run });
+    const ended = await runStateMachine(moto.sfn, backup, { run });
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotInLambda' });
     expect(ended.cause).toContain('no Lambda can dump it');
     const before = ['claimSlot', 'preflight', 'planWaves', ...captured('participant')];
@@ -156,7 +159,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
       if (call === 'failRun') throw new NotInLambda('second', '');
     });
     moto.become(functions);
-    const ended = await execute(moto.sfn, backup, { run });
+    const ended = await runStateMachine(moto.sfn, backup, { run });
     expect(ended).toMatchObject({ status: 'FAILED', error: 'NotInLambda', cause: expect.stringContaining('first') });
   });
 
@@ -166,7 +169,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
       ...functions,
       claimSlot: async () => ({ run, outcome: 'sealed', fence: 1, set: 'synchronizer-1/1' }),
     });
-    expect(await execute(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await runStateMachine(moto.sfn, backup, { run })).toMatchObject({ status: 'SUCCEEDED' });
     expect(names()).toEqual([]);
   });
 
@@ -176,7 +179,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
     const machine = definition();
     Object.assign(machine.States['Seal the set'] ?? {}, { TimeoutSeconds: 1 });
     const hasty = await moto.create('hasty', machine);
-    expect(await execute(moto.sfn, hasty, { run })).toMatchObject({ status: 'FAILED', error: 'StepTimedOut' });
+    expect(await runStateMachine(moto.sfn, hasty, { run })).toMatchObject({ status: 'FAILED', error: 'StepTimedOut' });
     expect(names().filter((name) => name === 'sealManifest')).toHaveLength(1);
     expect(calls.at(-1)).toMatchObject({ call: 'failRun', input: { failure: { Error: 'States.Timeout' } } });
   });
@@ -185,7 +188,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
     const { functions } = steps();
     moto.become({ ...functions, pollCapture: async () => ({ ended: false, waitSeconds: 1 }) });
     const short = await moto.create('short', { ...definition(), TimeoutSeconds: 3 });
-    expect(await execute(moto.sfn, short, { run })).toMatchObject({ status: 'TIMED_OUT' });
+    expect(await runStateMachine(moto.sfn, short, { run })).toMatchObject({ status: 'TIMED_OUT' });
   });
 
   test('starts once under one name with one input, and refuses the name for another', async () => {
@@ -196,7 +199,7 @@ describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
         new StartExecutionCommand({
           stateMachineArn: backup,
           name: 'once',
-          input: JSON.stringify({ run: runAt(slot) }),
+          input: JSON.stringify({ run: buildRunRequest(slot) }),
         }),
       );
     const first = await start('2026-11-24T20:00:00Z');

@@ -11,11 +11,11 @@ import {
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
-import { type StandIn, startNode } from '../fakes/multichain/node.ts';
-import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
-import { COMMON, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
-import { verifiedByAddress } from '../support/emulators/deployed-vault.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { type MockMultiChainNode, startNode } from '../fakes/multichain/node.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/world.ts';
+import { COMMON_CONFIG, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
+import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import type { Ministack } from '../support/emulators/ministack.ts';
 import { password, startOwner } from '../support/multichain.ts';
 
@@ -44,8 +44,8 @@ const runAt = (slot: string) =>
     maxSpreadSeconds: 3600,
   });
 
-describeWith('ministack', 'a MultiChain node, backed up where IAM decides about every call', (python) => {
-  let master: StandIn;
+describeWithEmulator('ministack', 'a MultiChain node, backed up where IAM decides about every call', (python) => {
+  let master: MockMultiChainNode;
   let network: DeployedNetwork;
   let secrets: SecretsManagerClient;
   let secret = '';
@@ -56,7 +56,7 @@ describeWith('ministack', 'a MultiChain node, backed up where IAM decides about 
       secrets = new SecretsManagerClient(connection);
       const made = await secrets.send(new CreateSecretCommand({ Name: 'master-rpc', SecretString: password }));
       secret = made.ARN ?? '';
-      return `${COMMON}${nodeAt(master.origin, secret)}`;
+      return `${COMMON_CONFIG}${nodeAt(master.origin, secret)}`;
     };
     network = await deployNetwork(python, { enforced: true, config });
   });
@@ -68,7 +68,7 @@ describeWith('ministack', 'a MultiChain node, backed up where IAM decides about 
 
   test('gives its keys to the deployed workflow: into a proven set, and into its secret', async () => {
     expect(await network.run({ run: runAt('2026-11-24T16:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
-    expect(await verifiedByAddress(network)).toMatchObject({ status: 0, json: { ok: true } });
+    expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true } });
     const kept = await secrets.send(new GetSecretValueCommand({ SecretId: 'ledgerhold/acme/master/keys' }));
     const { gzip } = JSON.parse(kept.SecretString ?? '{}') as { gzip: string };
     const { keys } = JSON.parse(gunzipSync(Buffer.from(gzip, 'base64')).toString()) as { keys: { key: string }[] };
@@ -95,8 +95,8 @@ encryption: none
 signing: { kms: '${await network.app.output('SigningKey')}' }
 ${nodeAt(fresh.origin, secret)}`;
     await writeFile(join(home, 'restore.yaml'), config);
-    const run = (...args: string[]): Promise<Said> =>
-      ended(
+    const run = (...args: string[]): Promise<ProgramResult> =>
+      waitForResult(
         spawn(process.execPath, [PROGRAM, ...args, '--config', 'restore.yaml', '--json'], {
           cwd: home,
           env: { ...env },

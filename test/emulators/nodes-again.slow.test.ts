@@ -7,13 +7,13 @@ import { getBackupMachineName } from '../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../src/core/executions.ts';
 import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
-import type { StandIn } from '../fakes/multichain/node.ts';
-import { type Ended, execute } from '../support/emulators/deployed-app.ts';
-import { COMMON, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
-import { verifiedByAddress } from '../support/emulators/deployed-vault.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import type { MockMultiChainNode } from '../fakes/multichain/node.ts';
+import { type ExecutionResult, runStateMachine } from '../support/emulators/deployed-app.ts';
+import { COMMON_CONFIG, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
+import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
-import { ledgerhold, removeStacks } from '../support/emulators/operator.ts';
+import { removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
 import { password, startOwner } from '../support/multichain.ts';
 
 /** Without secrets of its own, and in another stack than `master`, because only that one is in a private network. */
@@ -36,8 +36,8 @@ const run = (slot: string) =>
   });
 
 /** `docs/deploy.md`, "Nodes that come back or move", with the commands that stand there. */
-describeWith('ministack', 'a node with keys in a secret', (python) => {
-  let node: StandIn;
+describeWithEmulator('ministack', 'a node with keys in a secret', (python) => {
+  let node: MockMultiChainNode;
   let network: DeployedNetwork;
   let secrets: SecretsManagerClient;
   let sfn: SFNClient;
@@ -82,21 +82,25 @@ describeWith('ministack', 'a node with keys in a secret', (python) => {
     expect(await secret()).toEqual(moved);
     expect(await backUp(1, '2026-11-24T18:00:00Z')).toEqual({ status: 'SUCCEEDED' });
     expect((await secret()).ARN).toBe(before.ARN);
-    expect(await verifiedByAddress(network)).toMatchObject({ status: 0, json: { ok: true, sets: { length: 3 } } });
+    expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true, sets: { length: 3 } } });
   }, 1_500_000);
 
-  const configOf = (...nodes: readonly string[]): string => `${COMMON}\nnodes:${nodes.join('')}`;
+  const configOf = (...nodes: readonly string[]): string => `${COMMON_CONFIG}\nnodes:${nodes.join('')}`;
 
   async function takeUpAndDeploy(...nodes: readonly string[]): Promise<void> {
     await writeFile(join(network.ministack.home, 'ledgerhold.yaml'), configOf(...nodes));
-    expect((await ledgerhold(network.ministack, 'init', '--retained')).json).toMatchObject({ ok: true });
+    expect((await runLedgerhold(network.ministack, 'init', '--retained')).json).toMatchObject({ ok: true });
     await network.app.cdk('deploy', '--all', '--require-approval', 'never');
   }
 
-  const backUp = (group: number, slot: string): Promise<Ended> =>
-    execute(sfn, buildStateMachineArn({ account: ACCOUNT, region: REGION }, getBackupMachineName('acme', group)), {
-      run: run(slot),
-    });
+  const backUp = (group: number, slot: string): Promise<ExecutionResult> =>
+    runStateMachine(
+      sfn,
+      buildStateMachineArn({ account: ACCOUNT, region: REGION }, getBackupMachineName('acme', group)),
+      {
+        run: run(slot),
+      },
+    );
 
   async function secret() {
     const { ARN, VersionId } = await secrets.send(

@@ -13,13 +13,13 @@ import { canton } from '../../src/protocols/canton/canton.ts';
 import { copyVault } from '../../src/vault/copies/copy-vault.ts';
 import { claimVaultFormat } from '../../src/vault/format.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { deployedApp, execute } from '../support/emulators/deployed-app.ts';
-import { createDatabase, runAt } from '../support/emulators/deployed-network.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { createCdkApp, runStateMachine } from '../support/emulators/deployed-app.ts';
+import { buildRunRequest, createDatabase } from '../support/emulators/deployed-network.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
-import { encryptBucket, ledgerhold } from '../support/emulators/operator.ts';
-import { type Keys, newKeys, toyRun, toySteps } from '../support/sets/toy-sets.ts';
-import { snapshotCaptures } from '../support/snapshots/sets.ts';
+import { encryptBucket, runLedgerhold } from '../support/emulators/operator.ts';
+import { buildToyRun, createToySteps, generateKeys, type Keys } from '../support/sets/toy-sets.ts';
+import { createSnapshotCaptures } from '../support/snapshots/sets.ts';
 
 const BUCKET = 'acme-second';
 const lostKey = (n: number): string => `arn:aws:kms:us-east-1:222222222222:key/00000000-0000-4000-8000-00000000000${n}`;
@@ -38,11 +38,11 @@ nodes:
 `;
 
 /** `docs/region-lost.md`, from "Deploy the backups" on. */
-describeWith('ministack', 'a network whose Region is lost', (python) => {
+describeWithEmulator('ministack', 'a network whose Region is lost', (python) => {
   let ministack: Ministack;
   let second: Vault;
   let clients: { readonly s3: S3Client; readonly kms: KMSClient; readonly rds: RDSClient; readonly sfn: SFNClient };
-  const keys = newKeys();
+  const keys = generateKeys();
 
   beforeAll(async () => {
     ministack = await startMinistack(python);
@@ -60,27 +60,27 @@ describeWith('ministack', 'a network whose Region is lost', (python) => {
   });
 
   test('goes on from its second vault, with the next number', async () => {
-    const app = await deployedApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    const app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
     const refused = { name: 'NothingRetained', message: expect.stringContaining('Ledgerhold-acme-Second') };
-    expect((await ledgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: false, error: refused });
+    expect((await runLedgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: false, error: refused });
     await clients.kms.send(new DeleteAliasCommand({ AliasName: getSecondVaultKeyAlias('acme') }));
-    const { json } = await ledgerhold(ministack, 'init', '--retained');
+    const { json } = await runLedgerhold(ministack, 'init', '--retained');
     expect(json).toMatchObject({ ok: true, retained: { bucket: BUCKET, keys: { vault: expect.any(String) } } });
 
     await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
     await app.cdk('deploy', '--all', '--require-approval', 'never');
-    expect((await ledgerhold(ministack, 'init', '--outputs', 'outputs.json')).json).toMatchObject({ ok: true });
+    expect((await runLedgerhold(ministack, 'init', '--outputs', 'outputs.json')).json).toMatchObject({ ok: true });
     expect(await readFile(join(ministack.home, 'ledgerhold.yaml'), 'utf8')).toContain('old-public-key.pem');
 
     for (const name of ['acme-participant', 'acme-mediator']) await createDatabase(clients.rds, name);
-    const run = runAt('2026-11-11T00:00:00Z');
-    expect(await execute(clients.sfn, await app.output('BackupArn'), { run })).toEqual({ status: 'SUCCEEDED' });
+    const run = buildRunRequest('2026-11-11T00:00:00Z');
+    expect(await runStateMachine(clients.sfn, await app.output('BackupArn'), { run })).toEqual({ status: 'SUCCEEDED' });
     const listed = await Array.fromAsync(second.list('sets/synchronizer-1/manifests/'));
     expect(listed.map(({ key }) => key).filter((key) => key.endsWith('.json'))).toEqual([
       'sets/synchronizer-1/manifests/00000001.json',
       'sets/synchronizer-1/manifests/00000002.json',
     ]);
-    expect(await ledgerhold(ministack, 'verify', '--all')).toMatchObject({ status: 0, json: { ok: true } });
+    expect(await runLedgerhold(ministack, 'verify', '--all')).toMatchObject({ status: 0, json: { ok: true } });
   }, 900_000);
 
   /** As the stack of the second vault makes it; `second-again` deploys and removes that stack. */
@@ -103,9 +103,9 @@ async function firstVault(keys: Keys): Promise<Vault> {
   await claimVaultFormat(vault, network);
   const now = (): Date => new Date('2026-11-10T00:00:00Z');
   const components = ['participant', 'mediator'].map((role) => ({ component: ComponentName.parse(role), role }));
-  const run = toyRun('2026-11-10T00:00:00Z', { network, node, protocol: 'canton', components });
-  const steps = toySteps({ vault, keys, protocol: canton, now }, run);
-  Object.assign(steps.ports, { captures: snapshotCaptures(vault, {}, now) });
+  const run = buildToyRun('2026-11-10T00:00:00Z', { network, node, protocol: 'canton', components });
+  const steps = createToySteps({ vault, keys, protocol: canton, now }, run);
+  Object.assign(steps.ports, { captures: createSnapshotCaptures(vault, {}, now) });
   await steps.claim();
   await steps.capture();
   await steps.seal();

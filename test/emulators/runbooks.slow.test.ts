@@ -3,11 +3,16 @@ import { CancelKeyDeletionCommand, EnableKeyCommand, ScheduleKeyDeletionCommand 
 import { CreateDBSnapshotCommand, DeleteDBSnapshotCommand, DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { findNewestSetSeq, readManifest } from '../../src/vault/manifests.ts';
-import { look, type Reader, typed } from '../support/alarms/runbook.ts';
-import { aboutAws, type WatchedNetwork, watchedNetwork } from '../support/alarms/watched-network.ts';
-import { COMMON, createDatabase, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
-import { soon } from '../support/processes.ts';
+import { type RunbookReader, runLookSection, runShellCommand } from '../support/alarms/runbook.ts';
+import { createAwsCli, createWatchedNetwork, type WatchedNetwork } from '../support/alarms/watched-network.ts';
+import {
+  COMMON_CONFIG,
+  createDatabase,
+  type DeployedNetwork,
+  deployNetwork,
+} from '../support/emulators/deployed-network.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
+import { pollUntilDefined } from '../support/processes.ts';
 
 /** A run each minute, so that a set is too old after a minute and a half; and a node whose identities need a secret. */
 const nodesWith = (secret: string) => `
@@ -37,7 +42,7 @@ const NEVER_BACKED_UP = [
   ...['identities', 'validator-app', 'participant'].map((each) => `validator-1_${each}_RPO_EXCEEDED`),
 ];
 
-describeWith('ministack', 'an alarm, followed through its runbook in a deployed network', (python) => {
+describeWithEmulator('ministack', 'an alarm, followed through its runbook in a deployed network', (python) => {
   let network: DeployedNetwork;
   let watched: WatchedNetwork;
   let secret: string;
@@ -45,7 +50,7 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
   beforeAll(async () => {
     network = await deployNetwork(python, {
       config: async (ministack) => {
-        const made = await aboutAws(ministack)<{ ARN: string }>(
+        const made = await createAwsCli(ministack)<{ ARN: string }>(
           'secretsmanager',
           'create-secret',
           '--name',
@@ -54,7 +59,7 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
           'of-this-test',
         );
         secret = made.ARN;
-        return `${COMMON}nodes:${nodesWith(secret)}`;
+        return `${COMMON_CONFIG}nodes:${nodesWith(secret)}`;
       },
     });
     const { ministack } = network;
@@ -62,15 +67,19 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
       method: 'POST',
       body: JSON.stringify({ 'cloudtrail._recording_enabled': 'true' }),
     });
-    watched = await watchedNetwork(network, nodesWith(secret));
+    watched = await createWatchedNetwork(network, nodesWith(secret));
   });
 
   afterAll(async () => {
     await network?.[Symbol.asyncDispose]();
   });
 
-  const follow = (alarm: Parameters<typeof look>[0], finds: Reader['finds'] = {}, NODE = 'synchronizer-1') =>
-    look(alarm, {
+  const follow = (
+    alarm: Parameters<typeof runLookSection>[0],
+    finds: RunbookReader['finds'] = {},
+    NODE = 'synchronizer-1',
+  ) =>
+    runLookSection(alarm, {
       ...watched.reader,
       knows: { NETWORK: 'acme', NODE },
       finds: { ...finds, LOG_GROUP: /^(\S*Watchdog\S*)$/m },
@@ -94,7 +103,7 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
   };
 
   test('its schedule starts the deployed state machine, which seals a set of that slot', async () => {
-    await soon(async () => (await head()) || undefined, 'a set by schedule', 1000);
+    await pollUntilDefined(async () => (await head()) || undefined, 'a set by schedule', 1000);
     const set = await readManifest(network.vault, 'synchronizer-1', 1);
     expect(set?.value).toMatchObject({ reason: 'schedule', slot: expect.stringMatching(/^2\d{3}-.*:00Z$/) });
     await watched.setSchedule(await backupSchedule(), 'DISABLED');
@@ -156,7 +165,7 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
     expect(seen).toMatch(new RegExp(`${Name}\\s+DISABLED`));
     expect(seen.match(/DISABLED/g)).toHaveLength(1);
     const before = await head();
-    expect(await typed('ledgerhold backup --node synchronizer-1', watched.reader)).toContain(
+    expect(await runShellCommand('ledgerhold backup --node synchronizer-1', watched.reader)).toContain(
       `synchronizer-1/${before + 1}`,
     );
     expect(await raised()).toEqual([]);

@@ -1,10 +1,10 @@
 import { GetBucketPolicyCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
-import { type DeployedApp, deployedApp } from '../support/emulators/deployed-app.ts';
-import { describeWith } from '../support/emulators/emulator.ts';
+import { createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
-import { encryptBucket, ledgerhold, removeStacks } from '../support/emulators/operator.ts';
+import { encryptBucket, removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
 
 const STACK = 'Ledgerhold-acme-Second';
 const Bucket = 'acme-second';
@@ -23,7 +23,7 @@ nodes:
     components: { participant: { rds: acme-participant }, mediator: { rds: acme-mediator } }
 `;
 
-describeWith('ministack', 'a second vault whose stack is removed', (python) => {
+describeWithEmulator('ministack', 'a second vault whose stack is removed', (python) => {
   let ministack: Ministack;
   let app: DeployedApp;
   let s3: S3Client;
@@ -31,7 +31,7 @@ describeWith('ministack', 'a second vault whose stack is removed', (python) => {
   beforeAll(async () => {
     ministack = await startMinistack(python);
     s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
-    app = await deployedApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
+    app = await createCdkApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
     await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
     await deploy();
   });
@@ -49,7 +49,7 @@ describeWith('ministack', 'a second vault whose stack is removed', (python) => {
     await removeStacks(ministack, app, [STACK]);
 
     const retained = { second: { key: expect.stringMatching(/^arn:aws:kms:/) } };
-    expect((await ledgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: true, retained });
+    expect((await runLedgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: true, retained });
     await deploy();
     expect(await rights()).toEqual(expect.arrayContaining(before));
     expect(await (await s3.send(new GetObjectCommand(object))).Body?.transformToString()).toBe('kept');

@@ -4,13 +4,13 @@ import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudfo
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createS3Client } from '../../src/aws/s3/client.ts';
-import { BIN, describeWith } from '../support/emulators/emulator.ts';
+import { BIN, describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 
 const HERE = ['--account', ACCOUNT, '--region', REGION];
 const SCRIPT = join(import.meta.dirname, '../../scripts/try-on-aws.ts');
 
-describeWith('ministack', 'what only AWS itself can tell is tried by a script', (python) => {
+describeWithEmulator('ministack', 'what only AWS itself can tell is tried by a script', (python) => {
   let ministack: Ministack;
   beforeAll(async () => {
     ministack = await startMinistack(python);

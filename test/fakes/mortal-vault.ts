@@ -3,7 +3,7 @@ import { VaultUnavailable } from '../../src/core/vault.ts';
 import type { MemoryVault } from './memory-vault.ts';
 
 /** A failure injected at the n-th vault call of a process. */
-export interface Doom {
+export interface PlannedFailure {
   readonly at: number;
   /** `dies`: this call and all later ones fail. `fails`: only this call fails. */
   readonly what: 'dies' | 'fails';
@@ -12,15 +12,15 @@ export interface Doom {
 }
 
 /** A vault as one process sees it, which may die between any two calls. */
-export class MortalVault implements Vault {
+export class CrashableVault implements Vault {
   readonly url = 'memory:';
   readonly #vault: MemoryVault;
-  readonly #doom: Doom | undefined;
+  readonly #doom: PlannedFailure | undefined;
   #calls = 0;
   dead = false;
   failed = false;
 
-  constructor(vault: MemoryVault, doom?: Doom) {
+  constructor(vault: MemoryVault, doom?: PlannedFailure) {
     this.#vault = vault;
     this.#doom = doom;
   }

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { type Loopback, serve } from '../support/loopback.ts';
-import { identitiesDump, participantId } from '../support/sets/identities.ts';
+import { buildIdentitiesDump, buildParticipantId } from '../support/sets/identities.ts';
 
 /** Status and body of a validator's errors for an unavailable data snapshot. The error names are Splice's. */
 export const REFUSALS = {
@@ -34,7 +34,7 @@ interface Behaviour {
 export async function startSpliceValidator({
   version = '0.5.18',
   refuses = [],
-  answer = (response) => void response.end(JSON.stringify(dataSnapshot())),
+  answer = (response) => void response.end(JSON.stringify(buildDataSnapshot())),
 }: Behaviour = {}): Promise<SpliceValidator> {
   const asked: URLSearchParams[] = [];
   const server = await serve((request, response) => {
@@ -55,10 +55,10 @@ export async function startSpliceValidator({
 const hash = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
 /** An answer as in Splice's OpenAPI, with throw-away keys. */
-export function dataSnapshot({
+export function buildDataSnapshot({
   at = '2026-12-23T19:12:02Z',
   acsBytes = 3000,
-  participant = identitiesDump('alice'),
+  participant = buildIdentitiesDump('alice'),
 } = {}) {
   const dar = randomBytes(500);
   return {
@@ -75,7 +75,7 @@ export function dataSnapshot({
       acs_timestamp: at,
       dars: [{ hash: hash(dar), content: dar.toString('base64') }],
       migration_id: 4,
-      domain_id: participantId('global-domain').slice('PAR::'.length),
+      domain_id: buildParticipantId('global-domain').slice('PAR::'.length),
       created_at: '2026-12-23T23:09:59Z',
     },
   };

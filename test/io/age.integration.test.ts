@@ -13,8 +13,8 @@ import {
   WrongIdentity,
 } from '../../src/io/age.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
-import { collect, cut, sample } from '../support/bytes.ts';
-import { failureOf, said } from '../support/said.ts';
+import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 const KIB64 = 65_536;
 const sizes = [0, 1, KIB64 - 1, KIB64, KIB64 + 1, 2 * KIB64, 16 * KIB64, 16 * KIB64 + 1, 3_333_333];
@@ -32,42 +32,49 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const encrypt = (bytes: Uint8Array, piece = 100_000) =>
-  collect(createAgeEncryption([key.recipient]).filter({})(cut(bytes, piece)));
-const decrypt = (bytes: Uint8Array, piece = 100_000) => collect(createAgeDecryption(key.identity)(cut(bytes, piece)));
+  collect(createAgeEncryption([key.recipient]).filter({})(splitIntoChunks(bytes, piece)));
+const decrypt = (bytes: Uint8Array, piece = 100_000) =>
+  collect(createAgeDecryption(key.identity)(splitIntoChunks(bytes, piece)));
 
 describe('age encryption', () => {
   test.each(sizes)('gives back %i bytes, whatever pieces they come in', async (size) => {
-    const plain = sample(size);
+    const plain = createSampleBytes(size);
     for (const piece of [7919, KIB64, 5 * KIB64 + 3]) {
       expect((await decrypt(await encrypt(plain, piece), piece + 1)).equals(plain)).toBe(true);
     }
   });
 
   test('a reader may keep the encrypted chunks', async () => {
-    const plain = sample(3_333_333);
-    const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(cut(plain, KIB64)));
+    const plain = createSampleBytes(3_333_333);
+    const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(splitIntoChunks(plain, KIB64)));
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
   });
 
   test('any one identity of several recipients opens the file', async () => {
-    const sealed = await collect(createAgeEncryption([other.recipient, key.recipient]).filter({})(cut(sample(99), 10)));
+    const sealed = await collect(
+      createAgeEncryption([other.recipient, key.recipient]).filter({})(splitIntoChunks(createSampleBytes(99), 10)),
+    );
     for (const { identity } of [key, other]) {
-      expect(await collect(createAgeDecryption(identity)(cut(sealed, 50)))).toEqual(sample(99));
+      expect(await collect(createAgeDecryption(identity)(splitIntoChunks(sealed, 50)))).toEqual(createSampleBytes(99));
     }
   });
 
   test('an identity file may hold comments, blank lines, carriage returns and several identities', async () => {
     const file = `# created: today\r\n\r\n${other.identity}\r\n${key.identity}\r\n`;
-    expect(await collect(createAgeDecryption(file)(cut(await encrypt(sample(5)), 9)))).toEqual(sample(5));
+    expect(await collect(createAgeDecryption(file)(splitIntoChunks(await encrypt(createSampleBytes(5)), 9)))).toEqual(
+      createSampleBytes(5),
+    );
   });
 
   test('two files of the same bytes share no key and no nonce', async () => {
-    const [one, two] = await Promise.all([encrypt(sample(1000)), encrypt(sample(1000))]);
+    const [one, two] = await Promise.all([encrypt(createSampleBytes(1000)), encrypt(createSampleBytes(1000))]);
     expect(one.subarray(-1016).equals(two.subarray(-1016))).toBe(false);
   });
 
   test('an identity that is not of a recipient is told from damage', async () => {
-    const opened = collect(createAgeDecryption(other.identity)(cut(await encrypt(sample(5)), 9)));
+    const opened = collect(
+      createAgeDecryption(other.identity)(splitIntoChunks(await encrypt(createSampleBytes(5)), 9)),
+    );
     await expect(opened).rejects.toThrow(WrongIdentity);
   });
 
@@ -92,7 +99,7 @@ describe('age encryption', () => {
   ])('%s appears in no part of the error', (_, call) => {
     const error = catchError(call);
     expect(error).toBeInstanceOf(Error);
-    expect(said(error)).not.toContain(key.identity.slice(20, 40));
+    expect(dumpError(error)).not.toContain(key.identity.slice(20, 40));
   });
 
   test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])('refuses the identity file %j', (text) => {
@@ -101,7 +108,9 @@ describe('age encryption', () => {
 
   test('what is not encrypted passes as it is', async () => {
     expect(noEncryption.encoding).toBeUndefined();
-    expect(await collect(noEncryption.filter({})(cut(sample(100), 7)))).toEqual(sample(100));
+    expect(await collect(noEncryption.filter({})(splitIntoChunks(createSampleBytes(100), 7)))).toEqual(
+      createSampleBytes(100),
+    );
   });
 });
 
@@ -115,24 +124,26 @@ function catchError(call: () => unknown): unknown {
 
 describe('a damaged age file', () => {
   test('a flipped bit in any byte is found', async () => {
-    const sealed = await encrypt(sample(40));
+    const sealed = await encrypt(createSampleBytes(40));
     for (let at = 0; at < sealed.length; at++) {
       const flipped = Buffer.from(sealed);
       flipped[at]! ^= 1 << (at % 8);
-      const error = await failureOf(decrypt(flipped));
+      const error = await captureRejection(decrypt(flipped));
       expect(error instanceof AgeDamaged || error instanceof WrongIdentity).toBe(true);
     }
   });
 
   test('each truncation is found, and yields no byte that was not authenticated', async () => {
-    const plain = sample(3 * KIB64);
+    const plain = createSampleBytes(3 * KIB64);
     const sealed = await encrypt(plain);
     const lengths = [0, 1, 50, 100, 166, 184, 200, 216, 217, 3000];
     for (let chunk = 1; chunk <= 3; chunk++) lengths.push(sealed.length - chunk * (KIB64 + 16), sealed.length - chunk);
     for (const length of lengths) {
       const seen: Uint8Array[] = [];
       const read = async () => {
-        for await (const bytes of createAgeDecryption(key.identity)(cut(sealed.subarray(0, length), 10_000)))
+        for await (const bytes of createAgeDecryption(key.identity)(
+          splitIntoChunks(sealed.subarray(0, length), 10_000),
+        ))
           seen.push(bytes);
       };
       await expect(read()).rejects.toThrow(AgeDamaged);
@@ -147,7 +158,7 @@ describe('a damaged age file', () => {
     ['missing in the middle', (header, [a, , c]) => [header, a!, c!]],
     ['added behind the last', (header, [a, b, c]) => [header, a!, b!, c!, c!]],
   ])('a chunk that is %s is found', async (_, shuffle) => {
-    const sealed = await encrypt(sample(2 * KIB64 + 50));
+    const sealed = await encrypt(createSampleBytes(2 * KIB64 + 50));
     const payload = sealed.length - 2 * (KIB64 + 16) - 66;
     const ends = [payload, payload + KIB64 + 16, payload + 2 * (KIB64 + 16), sealed.length];
     const chunks = [0, 1, 2].map((at) => sealed.subarray(ends[at]!, ends[at + 1]!));
@@ -174,10 +185,10 @@ describe('the source', () => {
     ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],
   ])('is closed %s', async (_, read) => {
     let closed = false;
-    const sealed = await encrypt(sample(3 * KIB64));
+    const sealed = await encrypt(createSampleBytes(3 * KIB64));
     async function* source() {
       try {
-        yield* cut(sealed, 1000);
+        yield* splitIntoChunks(sealed, 1000);
       } finally {
         closed = true;
       }
@@ -189,7 +200,7 @@ describe('the source', () => {
   test('that fails makes the filter fail with that very error', async () => {
     const failure = new Error('the pipe broke');
     async function* source() {
-      yield sample(100);
+      yield createSampleBytes(100);
       throw failure;
     }
     await expect(collect(createAgeEncryption([key.recipient]).filter({})(source()))).rejects.toBe(failure);
@@ -211,14 +222,14 @@ withAge(`the standard age tool${hasAge ? '' : ' (skipped: no age on the PATH)'}`
   };
 
   test.each(sizes)('opens what we wrote of %i bytes', async (size) => {
-    const opened = age(['-d', '-i', join(folder, 'identity.txt')], await encrypt(sample(size)));
-    expect(opened.equals(sample(size))).toBe(true);
+    const opened = age(['-d', '-i', join(folder, 'identity.txt')], await encrypt(createSampleBytes(size)));
+    expect(opened.equals(createSampleBytes(size))).toBe(true);
   });
 
   test.each(sizes)('writes what we open, of %i bytes', async (size) => {
     const written = join(folder, 'written.age');
-    age(['-r', other.recipient, '-r', key.recipient, '-o', written], sample(size));
-    expect((await decrypt(readFileSync(written))).equals(sample(size))).toBe(true);
+    age(['-r', other.recipient, '-r', key.recipient, '-o', written], createSampleBytes(size));
+    expect((await decrypt(readFileSync(written))).equals(createSampleBytes(size))).toBe(true);
     rmSync(written);
   });
 });

@@ -6,8 +6,8 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp, type HttpSettings } from '../../src/io/http.ts';
 import { allowOrigins } from '../../src/io/http-guard.ts';
-import { bodyOf, serve, serveTcp, serveTls } from '../support/loopback.ts';
-import { failureOf, said } from '../support/said.ts';
+import { readRequestBody, serve, serveTcp, serveTls } from '../support/loopback.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 const SENTINEL = 'sentinel-0123456789';
 const secret = { authorization: `Bearer ${SENTINEL}` };
@@ -17,8 +17,8 @@ const callTo = (url: string, settings?: HttpSettings) =>
 
 /** The named error that a call ends in; it must not show the token, nor the query. */
 async function failure(url: string, settings?: HttpSettings) {
-  const error = await failureOf(callTo(url, settings));
-  expect(said(error)).not.toContain(SENTINEL);
+  const error = await captureRejection(callTo(url, settings));
+  expect(dumpError(error)).not.toContain(SENTINEL);
   return { name: error.name, message: error.message };
 }
 
@@ -27,7 +27,7 @@ describe('a guarded call', () => {
     await using server = await serve(async (request, response) => {
       response
         .writeHead(418, { 'x-kind': 'teapot' })
-        .end(`${request.method} ${request.headers.authorization} ${await bodyOf(request)}`);
+        .end(`${request.method} ${request.headers.authorization} ${await readRequestBody(request)}`);
     });
     const http = createGuardedHttp(allowOrigins([server.origin]));
     const answer = await http(`${server.origin}/a`, { method: 'POST', headers: secret, body: 'a=b' });
@@ -146,9 +146,9 @@ describe('a host that does not answer as it should', () => {
   test('is called by the name that it is given, where its path is a secret', async () => {
     await using server = await serve((_, response) => response.destroy());
     const url = `${server.origin}/v2/${SENTINEL}`;
-    const error = await failureOf(createGuardedHttp(allowOrigins([url]))(url, { name: 'validator-1' }));
+    const error = await captureRejection(createGuardedHttp(allowOrigins([url]))(url, { name: 'validator-1' }));
     expect(error).toMatchObject({ name: 'HostUnreachable', message: 'validator-1 cannot be reached: ECONNRESET' });
-    expect(said(error)).not.toContain(SENTINEL);
+    expect(dumpError(error)).not.toContain(SENTINEL);
   });
 
   test('is unreachable if its name is not known', async () => {

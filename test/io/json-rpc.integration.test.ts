@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { allowOrigins } from '../../src/io/http-guard.ts';
 import { createJsonRpcClient, type RpcBatch } from '../../src/io/json-rpc.ts';
-import { bodyOf, serve } from '../support/loopback.ts';
-import { failureOf, said } from '../support/said.ts';
+import { readRequestBody, serve } from '../support/loopback.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 interface Request {
   readonly id: number;
@@ -16,7 +16,7 @@ async function asked(
   { status = 200, maxBytes = 100_000, errorsHaveStatus = false } = {},
 ): Promise<RpcBatch> {
   await using server = await serve(async (request, response) => {
-    const answer = reply(JSON.parse(await bodyOf(request)) as Request | Request[]);
+    const answer = reply(JSON.parse(await readRequestBody(request)) as Request | Request[]);
     response.writeHead(status).end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
   const http = createGuardedHttp(allowOrigins([server.origin]), { maxBytes });
@@ -96,9 +96,9 @@ describe('calls over JSON-RPC', () => {
     ['RpcUnavailable', '429', () => 'slowly', 429],
     ['RpcUnavailable', '503', () => 'no', 503],
   ])('reject with %s for an answer of %s, and never show the URL', async (name, _, reply, status) => {
-    const error = await failureOf(asked(status === 404 ? 1 : 2, reply, { status }));
+    const error = await captureRejection(asked(status === 404 ? 1 : 2, reply, { status }));
     expect(error).toMatchObject({ name, message: expect.stringContaining('validator-1') });
-    expect(said(error)).not.toContain('secret-path');
+    expect(dumpError(error)).not.toContain('secret-path');
   });
 
   test('of who gives errors a status of their own are read all the same', async () => {
@@ -115,7 +115,7 @@ describe('calls over JSON-RPC', () => {
   test('have other ids each time, so that an old answer answers nothing', async () => {
     const seen: number[] = [];
     await using server = await serve(async (request, response) => {
-      const body = JSON.parse(await bodyOf(request)) as Request;
+      const body = JSON.parse(await readRequestBody(request)) as Request;
       response.end(JSON.stringify({ ...echo(body), id: seen[0] ?? body.id }));
       seen.push(body.id);
     });

@@ -4,8 +4,8 @@ import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { allowOrigins } from '../../src/io/http-guard.ts';
 import { createTokenProvider, getAuthWarning, UnsafeAuthRefused } from '../../src/io/oauth.ts';
-import { bodyOf, serve } from '../support/loopback.ts';
-import { failureOf, said } from '../support/said.ts';
+import { readRequestBody, serve } from '../support/loopback.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 const SENTINEL = 'sentinel-client-secret';
 const API = 'https://validator.example/api/validator';
@@ -16,7 +16,7 @@ async function tokenServer(...answers: { status?: number; body: unknown; type?: 
   const headers: IncomingHttpHeaders[] = [];
   const server = await serve(async (request, response) => {
     headers.push(request.headers);
-    asked.push(new URLSearchParams(await bodyOf(request)));
+    asked.push(new URLSearchParams(await readRequestBody(request)));
     const { status = 200, body, type = 'application/json' } = answers.shift() ?? { status: 500, body: '' };
     response.writeHead(status, { 'content-type': type }).end(typeof body === 'string' ? body : JSON.stringify(body));
   });
@@ -88,11 +88,11 @@ describe('client credentials', () => {
 
   test('that are no private key are refused before anybody is asked, and not repeated', async () => {
     await using server = await tokenServer(token('one'));
-    const error = await failureOf(
+    const error = await captureRejection(
       createTokenProvider({ ...server.auth, method: 'private_key_jwt' }, API, server.http, () => new Date())(),
     );
     expect(error).toMatchObject({ name: 'ClientKeyUnusable' });
-    expect(said(error)).not.toContain(SENTINEL);
+    expect(dumpError(error)).not.toContain(SENTINEL);
     expect(server.asked).toEqual([]);
   });
 
@@ -139,9 +139,9 @@ describe('client credentials', () => {
     ['it redirects', { status: 302, body: '' }, 'RedirectRefused'],
   ])('end in a named error without a secret if %s', async (_, answer, name) => {
     await using server = await tokenServer(answer);
-    const error = await failureOf(createTokenProvider(server.auth, API, server.http, () => new Date())());
+    const error = await captureRejection(createTokenProvider(server.auth, API, server.http, () => new Date())());
     expect(error.name).toBe(name);
-    expect(said(error)).not.toContain(SENTINEL);
+    expect(dumpError(error)).not.toContain(SENTINEL);
   });
 });
 

@@ -4,7 +4,7 @@ import { configureProxyFromEnv } from '../../src/aws/proxy-handler.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { readProxySettings } from '../../src/io/proxy.ts';
-import { forwardProxy } from '../support/forward-proxy.ts';
+import { startForwardProxy } from '../support/forward-proxy.ts';
 import { serve } from '../support/loopback.ts';
 
 /** Nobody listens there but by way of the proxy. */
@@ -52,7 +52,7 @@ describe('behind a proxy', () => {
   afterEach(() => configureProxyFromEnv({}));
 
   test('nodes and services are called by it, with its login, and what NO_PROXY names is not', async () => {
-    await using proxy = await forwardProxy();
+    await using proxy = await startForwardProxy();
     await using service = await serve((_, answer) => answer.end('here'));
     const env = { HTTP_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}`, NO_PROXY: '127.0.0.8' };
     const origins = [OUTSIDE, '127.0.0.8', '127.0.0.1'].map((host) => `http://${host}:${service.port}`);
@@ -65,7 +65,7 @@ describe('behind a proxy', () => {
   });
 
   test('the guard holds: what the config does not name is called by no proxy either', async () => {
-    await using proxy = await forwardProxy();
+    await using proxy = await startForwardProxy();
     const proxied = `http://127.0.0.1:${proxy.port}`;
     const http = createGuardedHttp(
       { origins: [], hosts: ['scan.example'] },
@@ -78,7 +78,7 @@ describe('behind a proxy', () => {
   });
 
   test('one that refuses, or is not there, is named without its login', async () => {
-    const proxy = await forwardProxy();
+    const proxy = await startForwardProxy();
     proxy.refuse = 403;
     const env = { HTTPS_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}` };
     const call = () =>
@@ -98,7 +98,7 @@ describe('behind a proxy', () => {
   });
 
   test('the SDK’s clients go by it, and say so where it fails', async () => {
-    await using proxy = await forwardProxy();
+    await using proxy = await startForwardProxy();
     await using s3 = await serve((_, answer) => answer.end('<ListAllMyBucketsResult/>'));
     const connection = { region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } };
     const by = `http://${LOGIN}@127.0.0.1:${proxy.port}`;

@@ -4,11 +4,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
-import { processes, soon } from '../support/processes.ts';
+import { listProcesses, pollUntilDefined } from '../support/processes.ts';
 
 /** The seconds have our process id in them: other runs on this machine start the same programs. */
 const sleeps = (seconds: string) => async () =>
-  (await processes()).some(({ line }) => line.startsWith(`sleep ${seconds} `)) ? true : undefined;
+  (await listProcesses()).some(({ line }) => line.startsWith(`sleep ${seconds} `)) ? true : undefined;
 const gone = (seconds: string) => async () => ((await sleeps(seconds)()) === undefined ? true : undefined);
 
 test('a program’s status and its complaints are passed on', async () => {
@@ -22,7 +22,7 @@ test('a program is asked to end, and has the time to put its data in order', asy
   const seconds = `4712.${process.pid}`;
   const orderly = `trap 'kill $!; sleep 0.3; echo in order >&2; exit 3' TERM; sleep ${seconds} & wait`;
   const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
-  await soon(sleeps(seconds), 'the program');
+  await pollUntilDefined(sleeps(seconds), 'the program');
   await Promise.all([program.stop(), program.stop()]);
   expect(await program.ended).toMatchObject({ status: 3, stderr: 'in order' });
 });
@@ -33,10 +33,10 @@ test('a program ends with us, even if we are killed', async () => {
     startSupervisedProgram(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });
     setInterval(() => {}, 1000);`;
   const us = spawn(process.execPath, ['--input-type=module', '-e', script]);
-  await soon(sleeps(seconds), 'the program');
+  await pollUntilDefined(sleeps(seconds), 'the program');
   us.kill('SIGKILL');
   await once(us, 'exit');
-  await soon(gone(seconds), 'its end');
+  await pollUntilDefined(gone(seconds), 'its end');
 });
 
 test('free ports are all different, and given to nobody who asks for any port', async () => {

@@ -3,21 +3,21 @@ import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { createChainOpener } from '../../lambdas/chain-opener.ts';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
-import { ethereumNode } from '../fakes/chain/ethereum-node.ts';
-import { branch } from '../support/chain/toy-network.ts';
-import { toyChain } from '../support/chain/writer.ts';
-import { bodyOf, serve } from '../support/loopback.ts';
+import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
+import { buildBranch } from '../support/chain/toy-network.ts';
+import { buildToyChain } from '../support/chain/writer.ts';
+import { readRequestBody, serve } from '../support/loopback.ts';
 
 const arn = (name: string) => `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}`;
 
 describe('a deployed step', () => {
   test('calls each node with the credentials that its secrets hold by then', async () => {
-    await using node = await ethereumNode({ blocks: (await toyChain(branch(3, 1))).blocks });
+    await using node = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(3, 1))).blocks });
     const seen = new Set<string | undefined>();
     await using gate = await serve(async (request, response) => {
       seen.add(request.headers.authorization);
       const headers = { 'content-type': 'application/json' };
-      const answer = await fetch(node.url, { method: 'POST', headers, body: await bodyOf(request) });
+      const answer = await fetch(node.url, { method: 'POST', headers, body: await readRequestBody(request) });
       response.end(Buffer.from(await answer.arrayBuffer()));
     });
     const secrets = mockClient(SecretsManagerClient);

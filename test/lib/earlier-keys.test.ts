@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { loadEarlierKeys } from '../../lib/earlier-keys.ts';
 import { parseForDeployment } from '../../src/config/for-deployment.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test('an earlier key is a file beside the config, PEM, or a fingerprint', async () => {
-  const one = newKeys();
-  const two = newKeys();
-  const three = newKeys();
+  const one = generateKeys();
+  const two = generateKeys();
+  const three = generateKeys();
   writeFileSync(join(folder, 'old.pem'), one.publicKey);
   const fingerprints = await Promise.all([one, two, three].map(({ signer }) => signer.fingerprint()));
   const signing = { kms: 'key', earlier: ['./old.pem', two.publicKey, fingerprints[2]] };

@@ -5,7 +5,7 @@ import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
-import { APART, NODE, PARTS, S3 } from '../support/second-stacks.ts';
+import { BASE_CONFIG, ISOLATED_NODE, NODE, S3 } from '../support/second-stacks.ts';
 
 const chain = (name: string) => ({
   name,
@@ -21,7 +21,7 @@ const FIXED = ['StateMachineName', 'AlarmName', 'RoleName', 'AliasName', 'Dashbo
 
 /** Of each stack of a network: what it and its resources are called, where that is not left to CloudFormation. */
 function namesByStack(network: string, nodes: readonly object[], more: object = {}): string[][] {
-  const config = Config.parse({ ...PARTS, network, nodes, secondVault: { s3: S3 }, ...more });
+  const config = Config.parse({ ...BASE_CONFIG, network, nodes, secondVault: { s3: S3 }, ...more });
   const app = new App({ context: { [UNBUNDLED]: true } });
   const second = createSecondVaultStack(app, config);
   return [...createBackupStacks(app, config), ...(second ? [second] : [])].map((stack) => {
@@ -40,7 +40,7 @@ const namesOf = (...given: Parameters<typeof namesByStack>): string[] => namesBy
 test('networks and nodes whose names begin like others share an account, with no name in it twice', () => {
   const chains = ['b', 'second', '2', 'backup', 'group2'].map(chain);
   const names = [
-    ...namesOf('acme', [NODE, APART, ...chains]),
+    ...namesOf('acme', [NODE, ISOLATED_NODE, ...chains]),
     ...['acme-2', 'acme-b', 'acme-second', 'acme-chain-b'].flatMap((network) => namesOf(network, [NODE, chain('b')])),
   ];
   for (const kind of ['Stack', 'AWS::StepFunctions::StateMachine', 'AWS::CloudWatch::Alarm', 'AWS::IAM::Role'])
@@ -50,7 +50,7 @@ test('networks and nodes whose names begin like others share an account, with no
 
 test('a network in a further Region of its account has other roles, dashboard and second vault', () => {
   const members = [{ id: 'bank-a', account: '333333333333', bucket: 'bank-a-files', region: 'eu-central-1' }];
-  const further = { ...PARTS.aws, region: 'us-east-1', regionInNames: true };
+  const further = { ...BASE_CONFIG.aws, region: 'us-east-1', regionInNames: true };
   const [first, second] = [{}, { aws: further }].map((more) => namesOf('acme', [NODE], { members, ...more }));
   // All others belong to one Region. The second vaults lie in the same.
   const shared = /^(AWS::IAM::Role|AWS::CloudWatch::Dashboard|AWS::KMS::Alias .*Second$|Stack .*Second$)/;
@@ -61,9 +61,9 @@ test('a network in a further Region of its account has other roles, dashboard an
 });
 
 test('a node that is switched off can move to a stack with a lower number, where its alarms would have taken names', () => {
-  const [, second = []] = namesByStack('acme', [NODE, APART]);
+  const [, second = []] = namesByStack('acme', [NODE, ISOLATED_NODE]);
   const takenWith = (enabled: boolean) => {
-    const [first = []] = namesByStack('acme', [{ ...APART, enabled }, NODE]);
+    const [first = []] = namesByStack('acme', [{ ...ISOLATED_NODE, enabled }, NODE]);
     return first.filter((name) => second.includes(name));
   };
   expect(takenWith(true)).toContainEqual(expect.stringContaining('AWS::CloudWatch::Alarm ledgerhold-acme_two_'));

@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createExampleApp } from '../../scripts/document-permissions.ts';
 import { listRolePermissions } from '../../scripts/role-permissions.ts';
-import { ACCOUNT, type Call, type Iam, iamOf, REGION } from '../support/iam.ts';
+import { ACCOUNT, type Call, createIamSimulator, type Iam, REGION } from '../support/iam.ts';
 
 let iam: Iam;
 let roles: readonly string[];
 
 beforeAll(() => {
   const app = createExampleApp();
-  iam = iamOf(app);
+  iam = createIamSimulator(app);
   roles = listRolePermissions(app).map(({ name }) => name);
 });
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Checkpoint } from '../../src/core/checkpoint.ts';
 import { createCheckpointStore } from '../../src/local/checkpoint-file.ts';
-import { newKeys } from '../support/sets/toy-sets.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const VAULT = 'file:///vault';
-const { signer } = newKeys();
+const { signer } = generateKeys();
 const checkpoint = Checkpoint.parse({
   format: 'ledgerhold/checkpoint/1',
   vault: VAULT,
@@ -32,7 +32,7 @@ test('a checkpoint is kept for its vault and its signer alone', async () => {
   await createCheckpointStore(state, VAULT, signer).write(checkpoint);
   expect(await createCheckpointStore(state, VAULT, signer).read()).toEqual(checkpoint);
   expect(await createCheckpointStore(state, 'file:///other', signer).read()).toBeUndefined();
-  expect(await createCheckpointStore(state, VAULT, newKeys().signer).read()).toBeUndefined();
+  expect(await createCheckpointStore(state, VAULT, generateKeys().signer).read()).toBeUndefined();
 });
 
 test.each([

@@ -8,11 +8,11 @@ import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.
 import {
   createKeyFile,
   createKeyFileSigner,
-  isExposed,
+  isAccessibleToOthers,
   KeyFileExposed,
   KeyFileUnusable,
 } from '../../src/local/key-file-signer.ts';
-import { failureOf, said } from '../support/said.ts';
+import { captureRejection, dumpError } from '../support/said.ts';
 
 let folder: string;
 let path: string;
@@ -67,7 +67,7 @@ describe('createKeyFileSigner', () => {
     ['a key that the group can replace', { mode: 0o660, uid: 0, gid: 2000 }, 1000, true],
     ['a user’s own key that a group can read', { mode: 0o640, uid: 1000, gid: 2000 }, 1000, true],
   ])('%s', (_, stats, user, exposed) => {
-    expect(isExposed(stats, user)).toBe(exposed);
+    expect(isAccessibleToOthers(stats, user)).toBe(exposed);
   });
 
   test('says of a path what stands there, or that nothing does', async () => {
@@ -80,9 +80,9 @@ describe('createKeyFileSigner', () => {
     const cut = readFileSync((await createKeyFile(path), path), 'utf8').replace(/.{20}\n-----END/, '\n-----END');
     for (const content of ['', 'MIGHAgEAMBMGByqGSM49AgEG-secret', rsa.toString(), cut, 'x'.repeat(20_000)]) {
       writeFileSync(path, content);
-      const error = await failureOf(createKeyFileSigner(path));
+      const error = await captureRejection(createKeyFileSigner(path));
       expect(error).toBeInstanceOf(KeyFileUnusable);
-      if (content.length > 0) expect(said(error)).not.toContain(content.slice(60, 90) || content);
+      if (content.length > 0) expect(dumpError(error)).not.toContain(content.slice(60, 90) || content);
     }
     await expect(createKeyFileSigner(join(folder, 'absent.pem'))).rejects.toThrow('it does not exist');
   });

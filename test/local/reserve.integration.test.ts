@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
 import { refillReserve, withReserve } from '../../src/local/reserve.ts';
-import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
+import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 
 let folder = '';
 beforeAll(async () => {
@@ -20,7 +20,7 @@ const fill = (disk: string) =>
 describeWithMount('the reserve of a vault', () => {
   test('lets documents be written on a full disk, and is made whole when there is room', () => {
     const disk = join(folder, 'disk');
-    return onSmallDisk(disk, '8m', async () => {
+    return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
       const vault = createFolderVault(path);
       await vault.putOnce('a/first', Buffer.from('x'));
@@ -46,7 +46,7 @@ describeWithMount('the reserve of a vault', () => {
 
   test('ends, and then the disk is as full as it is', () => {
     const disk = join(folder, 'none');
-    return onSmallDisk(disk, '8m', async () => {
+    return withSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
       await createFolderVault(path).putOnce('a', Buffer.from('x'));
       await fill(disk);

@@ -14,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
 import { buildSeenRecord, mergeSeenRecords, type Seen } from '../../src/core/seen.ts';
-import { readSeen, SeenNotKept, SeenUnreadable, updateSeen } from '../../src/local/seen-file.ts';
+import { readSeenFile, SeenNotKept, SeenUnreadable, updateSeenFile } from '../../src/local/seen-file.ts';
 import { UnknownFormat } from '../../src/vault/documents.ts';
 
 let folder: string;
@@ -35,10 +35,10 @@ const good = Buffer.from(toCanonicalBytes(seen('consortium', 3))).toString();
 
 describe('the memory of a visit', () => {
   test('is canonical JSON of one line, and nothing lies beside it', async () => {
-    expect(await readSeen(file)).toBeUndefined();
-    await updateSeen(file, () => seen('consortium', 3));
+    expect(await readSeenFile(file)).toBeUndefined();
+    await updateSeenFile(file, () => seen('consortium', 3));
     expect(readFileSync(file, 'utf8')).toBe(good);
-    expect(await readSeen(file)).toEqual(seen('consortium', 3));
+    expect(await readSeenFile(file)).toEqual(seen('consortium', 3));
     expect(readdirSync(folder)).toEqual(['seen.json']);
   });
 
@@ -51,8 +51,8 @@ describe('the memory of a visit', () => {
     ['huge', good.padEnd(2 ** 20 + 1)],
   ])('that is %s is refused by name, and stays as it is', async (_, text) => {
     writeFileSync(file, text);
-    await expect(readSeen(file)).rejects.toThrow(SeenUnreadable);
-    await expect(updateSeen(file, () => seen('consortium', 9))).rejects.toMatchObject({
+    await expect(readSeenFile(file)).rejects.toThrow(SeenUnreadable);
+    await expect(updateSeenFile(file, () => seen('consortium', 9))).rejects.toMatchObject({
       name: 'SeenUnreadable',
       kind: 'usage',
       message: expect.stringContaining(file),
@@ -64,35 +64,35 @@ describe('the memory of a visit', () => {
 
   test('of a newer version is unknown, and a folder is none', async () => {
     writeFileSync(file, good.replace('seen/1', 'seen/2'));
-    await expect(readSeen(file)).rejects.toThrow(UnknownFormat);
-    await expect(readSeen(folder)).rejects.toThrow(SeenUnreadable);
+    await expect(readSeenFile(file)).rejects.toThrow(UnknownFormat);
+    await expect(readSeenFile(folder)).rejects.toThrow(SeenUnreadable);
   });
 
   test('is lost by none of twenty who write it at once', async () => {
     const writers = Array.from({ length: 20 }, (_, n) => {
       const mine = seen(`node-${n % 10}`, n + 1);
-      return updateSeen(file, (current) => mergeSeenRecords(current, mine));
+      return updateSeenFile(file, (current) => mergeSeenRecords(current, mine));
     });
     await Promise.all(writers);
-    const heads = (await readSeen(file))?.chains.map(({ node, seals }) => `${node} ${seals[0]?.seq}`);
+    const heads = (await readSeenFile(file))?.chains.map(({ node, seals }) => `${node} ${seals[0]?.seq}`);
     expect(heads).toEqual(Array.from({ length: 10 }, (_, n) => `node-${n} ${n + 11}`));
   });
 
   test('that somebody else is writing is waited for, then left as it is, and the remedy mends it', async () => {
     writeFileSync(file, good);
     writeFileSync(`${file}.lock`, '');
-    const refused = updateSeen(file, () => seen('consortium', 9), 40);
+    const refused = updateSeenFile(file, () => seen('consortium', 9), 40);
     await expect(refused).rejects.toMatchObject({ name: 'SeenNotKept', kind: 'external' });
     expect(readFileSync(file, 'utf8')).toBe(good);
     setTimeout(() => rmSync(`${file}.lock`), 50);
-    await updateSeen(file, () => seen('consortium', 9));
-    expect(await readSeen(file)).toEqual(seen('consortium', 9));
+    await updateSeenFile(file, () => seen('consortium', 9));
+    expect(await readSeenFile(file)).toEqual(seen('consortium', 9));
   });
 
   test('is left as it is if there is nothing to say, or the writer fails', async () => {
     writeFileSync(file, good);
-    await updateSeen(file, () => undefined);
-    const failing = updateSeen(file, () => {
+    await updateSeenFile(file, () => undefined);
+    const failing = updateSeenFile(file, () => {
       throw new Error('in the middle');
     });
     await expect(failing).rejects.toThrow('in the middle');
@@ -104,10 +104,10 @@ describe('the memory of a visit', () => {
     mkdirSync(join(folder, 'elsewhere'));
     symlinkSync(join(folder, 'elsewhere/seen.json'), file);
     writeFileSync(join(folder, 'elsewhere/seen.json'), good);
-    await updateSeen(file, () => seen('consortium', 9));
-    expect(await readSeen(join(folder, 'elsewhere/seen.json'))).toEqual(seen('consortium', 9));
+    await updateSeenFile(file, () => seen('consortium', 9));
+    expect(await readSeenFile(join(folder, 'elsewhere/seen.json'))).toEqual(seen('consortium', 9));
     const nowhere = join(folder, 'nowhere/seen.json');
-    await expect(updateSeen(nowhere, () => seen('consortium', 9))).rejects.toThrow(SeenNotKept);
+    await expect(updateSeenFile(nowhere, () => seen('consortium', 9))).rejects.toThrow(SeenNotKept);
     expect(existsSync(join(folder, 'nowhere'))).toBe(false);
   });
 });

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { renderWorkflowPage } from '../../scripts/document-workflows.ts';
 import { parseAllowedMachine } from '../../src/core/allowed-asl.ts';
-import { emitted } from '../support/workflows.ts';
+import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 test.each(['backup', 'chain', 'retention', 'second-vault'] as const)(
   'the page of %s is made of it; if not: node scripts/document-workflows.ts',
   (name) => {
     const page = readFileSync(join(import.meta.dirname, `../../docs/workflows/${name}.md`), 'utf8');
-    expect(page).toBe(renderWorkflowPage(name, parseAllowedMachine(emitted(name))));
+    expect(page).toBe(renderWorkflowPage(name, parseAllowedMachine(loadBuiltWorkflow(name))));
   },
 );

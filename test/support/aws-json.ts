@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { bodyOf, type Loopback, serve } from './loopback.ts';
+import { type Loopback, readRequestBody, serve } from './loopback.ts';
 
 /** Answers an operation of a service that speaks AWS's JSON protocol. */
 export type JsonOperation = (input: never) => unknown;
@@ -21,17 +21,17 @@ export class AnswerLost extends Error {}
 export function serveAwsJson(operations: Readonly<Record<string, JsonOperation>>): Promise<Loopback> {
   return serve(async (request: IncomingMessage, response: ServerResponse) => {
     const operation = String(request.headers['x-amz-target']).split('.').at(-1) ?? '';
-    const input = JSON.parse(await bodyOf(request)) as never;
-    const tell = (status: number, body: unknown) =>
+    const input = JSON.parse(await readRequestBody(request)) as never;
+    const respond = (status: number, body: unknown) =>
       response.writeHead(status, { 'content-type': 'application/x-amz-json-1.1' }).end(JSON.stringify(body));
     try {
       const answer = operations[operation];
       if (answer === undefined) throw new ServiceFault('UnknownOperationException');
-      tell(200, await answer(input));
+      respond(200, await answer(input));
     } catch (error) {
-      if (error instanceof ServiceFault) tell(error.status, { __type: error.name, message: error.message });
+      if (error instanceof ServiceFault) respond(error.status, { __type: error.name, message: error.message });
       else if (error instanceof AnswerLost) response.destroy();
-      else tell(500, { __type: 'InternalFailure', message: String(error) });
+      else respond(500, { __type: 'InternalFailure', message: String(error) });
     }
   });
 }

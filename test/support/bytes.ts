@@ -1,5 +1,5 @@
 /** A source in pieces of `size` bytes. */
-export async function* cut(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
+export async function* splitIntoChunks(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
   for (let from = 0; from < bytes.length; from += size) yield bytes.subarray(from, from + size);
 }
 
@@ -11,7 +11,7 @@ export async function collect(source: AsyncIterable<Uint8Array>): Promise<Buffer
 }
 
 /** Bytes whose every 64 KiB differ, so that swapped chunks would show. */
-export function sample(size: number): Buffer {
+export function createSampleBytes(size: number): Buffer {
   const bytes = Buffer.alloc(size);
   for (let at = 0; at < size; at += 1) bytes[at] = (at * 31 + (at >> 13)) & 0xff;
   return bytes;

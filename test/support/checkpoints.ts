@@ -2,7 +2,7 @@ import type { Checkpoint } from '../../src/core/checkpoint.ts';
 import type { Checkpoints } from '../../src/vault/verify/checkpoint.ts';
 
 /** Keeps the first checkpoint in memory. */
-export function keptHere(
+export function createMemoryCheckpoints(
   now: () => Date = () => new Date('2026-11-02T00:00:00Z'),
 ): Checkpoints & { kept?: Checkpoint } {
   const checkpoints: Checkpoints & { kept?: Checkpoint } = {

@@ -10,7 +10,7 @@ export interface ForwardProxy extends AsyncDisposable {
   refuse: number | undefined;
 }
 
-export async function forwardProxy(): Promise<ForwardProxy> {
+export async function startForwardProxy(): Promise<ForwardProxy> {
   const server = createServer((incoming, outgoing) => {
     note(`${incoming.method} ${incoming.url}`, incoming.headers['proxy-authorization']);
     if (proxy.refuse !== undefined) return void outgoing.writeHead(proxy.refuse).end();

@@ -10,7 +10,7 @@ export const REGION = 'eu-central-1';
 export interface Call {
   readonly role: string;
   readonly action: string;
-  /** In the ARNs of `iamOf`, the last part is the path of the construct, with `-` for `/`: `arn:aws:s3:::Storage-Vault`. */
+  /** In the ARNs of `createIamSimulator`, the last part is the path of the construct, with `-` for `/`: `arn:aws:s3:::Storage-Vault`. */
   readonly resource: string;
   /** Who owns the resource; default: the account of the stack. Another account's bucket is open to everybody. */
   readonly account?: string;
@@ -21,17 +21,18 @@ export interface Call {
 export type Iam = (call: Call) => Promise<boolean>;
 
 /** Reads the policies of an app, its resources being deployed to `ACCOUNT` under names made of their paths. */
-export function iamOf(app: App): Iam {
+export function createIamSimulator(app: App): Iam {
   const roles = listRolePermissions(app);
   // The same for every call, and long to read.
   const policies = new Map<string, unknown>();
-  const buckets = bucketPoliciesOf(app);
+  const buckets = listBucketPolicies(app);
   return async ({ role, action, resource, account = ACCOUNT, context = {} }) => {
     const found = roles.find(({ name }) => name === role);
     if (found === undefined)
       throw new Error(`no role is ${role}; there are ${roles.map(({ name }) => name).join(', ')}`);
     const policy =
-      policies.get(role) ?? policyOf(deployed(found.stack)(found.statements.map(({ statement }) => statement)));
+      policies.get(role) ??
+      buildPolicy(createTokenResolver(found.stack)(found.statements.map(({ statement }) => statement)));
     policies.set(role, policy);
     const isS3 = action.startsWith('s3:');
     const result = await runSimulation(
@@ -54,7 +55,7 @@ export function iamOf(app: App): Iam {
           resourcePolicy: account === ACCOUNT ? buckets.find(({ arn }) => resource.startsWith(arn))?.policy : OPEN,
         }),
         // What CDK gives to every key: the account's own policies decide.
-        ...(action.startsWith('kms:') && { resourcePolicy: policyOf([OF_THE_ACCOUNT]) }),
+        ...(action.startsWith('kms:') && { resourcePolicy: buildPolicy([ACCOUNT_KEY_STATEMENT]) }),
       },
       {},
     );
@@ -63,23 +64,23 @@ export function iamOf(app: App): Iam {
   };
 }
 
-const policyOf = (Statement: unknown) => ({ Version: '2012-10-17', Statement });
+const buildPolicy = (Statement: unknown) => ({ Version: '2012-10-17', Statement });
 
-const OF_THE_ACCOUNT = {
+const ACCOUNT_KEY_STATEMENT = {
   Effect: 'Allow',
   Action: 'kms:*',
   Resource: '*',
   Principal: { AWS: `arn:aws:iam::${ACCOUNT}:root` },
 };
 
-const OPEN = policyOf([{ Effect: 'Allow', Principal: '*', Action: 's3:*', Resource: '*' }]);
+const OPEN = buildPolicy([{ Effect: 'Allow', Principal: '*', Action: 's3:*', Resource: '*' }]);
 
-const bucketPoliciesOf = (app: App) =>
+const listBucketPolicies = (app: App) =>
   app.node
     .findAll()
     .filter((each) => each instanceof CfnBucketPolicy)
     .map((each) => {
-      const read = deployed(Stack.of(each));
+      const read = createTokenResolver(Stack.of(each));
       return { arn: `arn:aws:s3:::${String(read(each.bucket))}`, policy: read(each.policyDocument) };
     });
 
@@ -116,7 +117,7 @@ const PSEUDO: Readonly<Record<string, string>> = {
 };
 
 /** Fills in what CloudFormation would. Throws for a kind of resource that it does not know. */
-function deployed(stack: Stack): (value: unknown) => unknown {
+function createTokenResolver(stack: Stack): (value: unknown) => unknown {
   // A stack may name what lies in another one of the app; its own come last, and so take precedence.
   const found = [stack.node.root, stack].flatMap((scope) => scope.node.findAll());
   const resources = new Map(
@@ -124,7 +125,7 @@ function deployed(stack: Stack): (value: unknown) => unknown {
       .filter((each): each is CfnResource => CfnResource.isCfnResource(each))
       .map((each) => [String(stack.resolve(each.logicalId)), each]),
   );
-  const named = (id: string, attribute: 'ref' | 'arn'): string => {
+  const resolveReference = (id: string, attribute: 'ref' | 'arn'): string => {
     const resource = resources.get(id);
     const form = DEPLOYED[resource?.cfnResourceType ?? ''];
     if (resource === undefined || form === undefined)
@@ -135,8 +136,8 @@ function deployed(stack: Stack): (value: unknown) => unknown {
   const fill = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(fill);
     if (typeof value !== 'object' || value === null) return value;
-    if ('Ref' in value) return PSEUDO[String(value.Ref)] ?? named(String(value.Ref), 'ref');
-    if ('Fn::GetAtt' in value) return named(String((value['Fn::GetAtt'] as string[])[0]), 'arn');
+    if ('Ref' in value) return PSEUDO[String(value.Ref)] ?? resolveReference(String(value.Ref), 'ref');
+    if ('Fn::GetAtt' in value) return resolveReference(String((value['Fn::GetAtt'] as string[])[0]), 'arn');
     if ('Fn::Join' in value) {
       const [separator, parts] = value['Fn::Join'] as [string, unknown[]];
       return parts.map(fill).join(separator);

@@ -5,21 +5,21 @@ import { getSignatureKey } from '../../src/vault/layout.ts';
 
 export type Objects = Map<string, Uint8Array>;
 
-const textOf = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
+const decodeText = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 
-export const valueAt = <T>(objects: Objects, key: string): T => JSON.parse(textOf(objects.get(key))) as T;
+export const parseStoredJson = <T>(objects: Objects, key: string): T => JSON.parse(decodeText(objects.get(key))) as T;
 
 /**
  * Changes a document as somebody with the signing key can: everything that cites it is linked and signed anew, so that
  * only its content is a lie.
  */
-export const lie = <T extends object>(
+export const forgeDocument = <T extends object>(
   objects: Objects,
   signer: Signer,
   key: string,
   change: (value: T) => object,
 ): Promise<void> => {
-  const value = valueAt<T>(objects, key);
+  const value = parseStoredJson<T>(objects, key);
   return replace(objects, signer, key, toCanonicalBytes({ ...value, ...change(value) }));
 };
 
@@ -29,7 +29,7 @@ async function replace(objects: Objects, signer: Signer, key: string, bytes: Uin
   objects.set(key, bytes);
   if (objects.delete(getSignatureKey(key, old))) objects.set(getSignatureKey(key, digest), await signer.sign(bytes));
   for (const other of [...objects.keys()].filter((each) => each.endsWith('.json'))) {
-    const text = textOf(objects.get(other));
+    const text = decodeText(objects.get(other));
     if (text.includes(old)) await replace(objects, signer, other, Buffer.from(text.replaceAll(old, digest)));
   }
 }

@@ -14,14 +14,14 @@ export type Handler = (...args: Parameters<RequestListener>) => unknown;
 
 /** `port`: only for a server that must come back where it was. */
 export const serve = (handler: Handler, port = 0): Promise<Loopback> =>
-  listening(
+  listenOnLoopback(
     createServer((...args) => void handler(...args)),
     'http',
     port,
   );
 
 export const serveTls = (options: ServerOptions, handler: RequestListener): Promise<Loopback> =>
-  listening(createTlsServer(options, handler), 'https');
+  listenOnLoopback(createTlsServer(options, handler), 'https');
 
 /** Whatever a connection is to be told or not told, below HTTP. */
 export function serveTcp(handler: (socket: Socket) => void): Promise<Loopback> {
@@ -33,10 +33,10 @@ export function serveTcp(handler: (socket: Socket) => void): Promise<Loopback> {
   const closeAllConnections = () => {
     for (const socket of sockets) socket.destroy();
   };
-  return listening(Object.assign(server, { closeAllConnections }), 'tcp');
+  return listenOnLoopback(Object.assign(server, { closeAllConnections }), 'tcp');
 }
 
-async function listening(
+async function listenOnLoopback(
   server: TcpServer & Pick<Server, 'closeAllConnections'>,
   scheme: string,
   wanted = 0,
@@ -56,7 +56,7 @@ async function listening(
   };
 }
 
-export async function bodyOf(request: IncomingMessage): Promise<string> {
+export async function readRequestBody(request: IncomingMessage): Promise<string> {
   const pieces: Buffer[] = [];
   for await (const piece of request) pieces.push(piece);
   return Buffer.concat(pieces).toString();

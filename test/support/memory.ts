@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Waits until a program ends. Returns the most memory that it had, in MB, with its threads. */
-export async function mostMemory(program: ChildProcess): Promise<number> {
+export async function measurePeakMemory(program: ChildProcess): Promise<number> {
   let most = 0;
   while (program.exitCode === null && program.signalCode === null) {
     const status = await readFile(`/proc/${program.pid}/status`, 'utf8').catch(() => '');

@@ -11,11 +11,11 @@ export const hasTools = ['age-keygen', 'openssl', 'curl', 'jq'].every(
 );
 
 /** The commands for a shell in a document, in its order. */
-export const blocksOf = (markdown: string): string[] =>
+export const extractShellBlocks = (markdown: string): string[] =>
   [...markdown.matchAll(/^ *```sh\n(.*?)^ *```/gms)].map(([, block = '']) => block);
 
 /** Calls a stand-in as `multichain-cli` calls a node. */
-const cli = (port: string) => `#!/bin/sh
+const renderCliScript = (port: string) => `#!/bin/sh
 port=${port}; shift
 case "$1" in -rpcport=*) port="\${1#-rpcport=}"; shift;; esac
 method="$1"; shift
@@ -31,11 +31,11 @@ export interface NodeShell extends AsyncDisposable {
 }
 
 /** `port`: that of `multichain-cli` without `-rpcport`. */
-export async function nodeShell(port: string, password: string): Promise<NodeShell> {
+export async function createNodeShell(port: string, password: string): Promise<NodeShell> {
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-by-hand-'));
   const programs = {
     ledgerhold: `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`,
-    'multichain-cli': cli(port),
+    'multichain-cli': renderCliScript(port),
     // The stand-in runs already.
     multichaind: '#!/bin/sh\n',
   };

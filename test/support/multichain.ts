@@ -5,18 +5,21 @@ import { allowOrigins } from '../../src/io/http-guard.ts';
 import type { LocalFetchPorts } from '../../src/protocols/fetched.ts';
 import { MultiChainNode } from '../../src/protocols/multichain/schema.ts';
 import type { Network } from '../fakes/multichain/network.ts';
-import { type NodeOptions, type StandIn, startNode } from '../fakes/multichain/node.ts';
+import { type MockMultiChainNode, type NodeOptions, startNode } from '../fakes/multichain/node.ts';
 
 export const password = 'not-to-be-shown';
 
 /** A node that owns all keys of the network. */
-export async function startOwner({ chain, keys }: Network, options: Partial<NodeOptions> = {}): Promise<StandIn> {
+export async function startOwner(
+  { chain, keys }: Network,
+  options: Partial<NodeOptions> = {},
+): Promise<MockMultiChainNode> {
   const node = await startNode({ chain, password, ...options });
   for (const key of keys) node.put({ address: key.address, key, label: '' });
   return node;
 }
 
-export const configured = (rpc: string, more: object = {}): MultiChainNode =>
+export const buildNodeConfig = (rpc: string, more: object = {}): MultiChainNode =>
   MultiChainNode.parse({
     name: 'master' as NodeName,
     protocol: 'multichain',
@@ -29,7 +32,7 @@ export const configured = (rpc: string, more: object = {}): MultiChainNode =>
 const artifact = { key: 'keys.json' } as Artifact;
 
 /** Ports whose `store` keeps what it is given in `stored`. */
-export function portsWith(stored: Buffer[], given: string = password): LocalFetchPorts {
+export function createFetchPorts(stored: Buffer[], given: string = password): LocalFetchPorts {
   return {
     http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
     secret: async () => given,

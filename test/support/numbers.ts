@@ -1,5 +1,5 @@
 /** Numbers from a seed, as mulberry32 makes them. */
-export function numbers(seed: number) {
+export function createSeededRandom(seed: number) {
   let state = seed;
   const next = (): number => {
     state = (state + 0x6d2b79f5) | 0;
@@ -11,4 +11,4 @@ export function numbers(seed: number) {
   return { next, below, chance: (p: number) => next() < p, one: <T>(of: readonly T[]): T => of[below(of.length)] as T };
 }
 
-export type Numbers = ReturnType<typeof numbers>;
+export type SeededRandom = ReturnType<typeof createSeededRandom>;

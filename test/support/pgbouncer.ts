@@ -7,7 +7,7 @@ import { describe } from '@jest/globals';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
 import { describeWithPostgres } from './postgres.ts';
-import { soon } from './processes.ts';
+import { pollUntilDefined } from './processes.ts';
 
 const isInstalled = (): boolean => {
   try {
@@ -38,7 +38,7 @@ export async function startPgBouncer(server: ThrowawayPostgres, mode: 'transacti
   // It does not run as root.
   const user = process.getuid?.() === 0 ? ['-u', 'postgres'] : [];
   const program = startSupervisedProgram(['pgbouncer', '-q', ...user, file], withSbin());
-  await soon(async () => (await listens(port)) || undefined, 'PgBouncer listens', 50);
+  await pollUntilDefined(async () => (await isListening(port)) || undefined, 'PgBouncer listens', 50);
   return {
     port,
     url: (database: string) => `postgres://postgres@127.0.0.1:${port}/${database}`,
@@ -49,7 +49,7 @@ export async function startPgBouncer(server: ThrowawayPostgres, mode: 'transacti
   };
 }
 
-const listens = (port: number): Promise<boolean> =>
+const isListening = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy() !== undefined));
     socket.on('error', () => resolve(false));

@@ -16,11 +16,11 @@ const missing = MAJORS.filter(
 export const usualMajor: number | undefined = servers[0]?.major;
 
 /** Is a version here only since it was fetched? Then a test can hide it. */
-export const onlyFetched = (major: number): boolean =>
+export const isOnlyInCache = (major: number): boolean =>
   [...folders, ...servers].every((each) => each.major !== major || each.folder.startsWith(getCacheFolder(process.env)));
 
 /** The folder of a version's `pg_dump` and its kin. */
-export function programsOf(major: number): string {
+export function getPostgresBin(major: number): string {
   const found: ToolFolder | undefined = folders.find((each) => each.major === major);
   if (found === undefined) throw new Error(`no programs of PostgreSQL ${major}: run scripts/install-postgres.sh`);
   return found.folder;

@@ -10,7 +10,7 @@ import { isLocked } from '../../src/io/services/file-locks.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { makeReplica } from '../fakes/multichain/replica.ts';
 import { type CliResult, runCli } from './cli/cli.ts';
-import { soon } from './processes.ts';
+import { pollUntilDefined } from './processes.ts';
 
 const PROGRAM = join(import.meta.dirname, '../fakes/multichain/replica.ts');
 
@@ -24,7 +24,7 @@ interface Settings {
 }
 
 /** A stand-in for a replica that runs as a process, and a folder from which it is backed up. */
-export interface ReplicaWorld extends AsyncDisposable {
+export interface ReplicaFixture extends AsyncDisposable {
   readonly cwd: string;
   readonly data: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -36,7 +36,7 @@ export interface ReplicaWorld extends AsyncDisposable {
   json(...args: string[]): Promise<Record<string, unknown>>;
 }
 
-export async function replicaWorld(largeFile: Uint8Array): Promise<ReplicaWorld> {
+export async function startReplicaFixture(largeFile: Uint8Array): Promise<ReplicaFixture> {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replica-'));
   const data = join(cwd, 'data');
   const password = randomUUID();
@@ -47,11 +47,11 @@ export async function replicaWorld(largeFile: Uint8Array): Promise<ReplicaWorld>
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), identity);
-  const words = (verb: string) => ['--disable-warning=ExperimentalWarning', PROGRAM, verb, data];
+  const buildArgv = (verb: string) => ['--disable-warning=ExperimentalWarning', PROGRAM, verb, data];
   const env = { ...process.env, RPC_PASSWORD: password };
   const cli = (...args: string[]) => runCli(args, { cwd, env });
   const isRunning = () => isLocked(join(data, '.lock'));
-  const command = (verb: string) => [process.execPath, ...words(verb)].join(' ');
+  const command = (verb: string) => [process.execPath, ...buildArgv(verb)].join(' ');
   const configure = ({ stop = command('stop'), start = command('start'), more = '', vault = './vault' }: Settings) =>
     writeFile(
       join(cwd, 'ledgerhold.yaml'),
@@ -73,8 +73,8 @@ nodes:
 `,
     );
   await configure({});
-  await promisify(execFile)(process.execPath, words('start'));
-  await soon(async () => (await isRunning()) || undefined, 'the replica runs');
+  await promisify(execFile)(process.execPath, buildArgv('start'));
+  await pollUntilDefined(async () => (await isRunning()) || undefined, 'the replica runs');
   return {
     cwd,
     data,
@@ -85,8 +85,8 @@ nodes:
     cli,
     json: async (...args) => (await cli(...args, '--json')).json(),
     [Symbol.asyncDispose]: async () => {
-      if (await isRunning()) await promisify(execFile)(process.execPath, words('stop'));
-      await soon(async () => !(await isRunning()) || undefined, 'the replica ends');
+      if (await isRunning()) await promisify(execFile)(process.execPath, buildArgv('stop'));
+      await pollUntilDefined(async () => !(await isRunning()) || undefined, 'the replica ends');
       await rm(cwd, { recursive: true, force: true });
     },
   };

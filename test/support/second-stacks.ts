@@ -25,13 +25,13 @@ export const NODE = {
   components: { participant: { rds: 'p' }, mediator: { rds: 'm' } },
 };
 /** In a private network of its own, and so in a group of its own. */
-export const APART = {
+export const ISOLATED_NODE = {
   ...NODE,
   name: 'two',
   components: { participant: { rds: 'p2' }, mediator: { rds: 'm2' } },
   vpc: { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] },
 };
-export const PARTS = {
+export const BASE_CONFIG = {
   network: 'acme',
   vault: { folder: 'v' },
   encryption: 'none',
@@ -40,9 +40,9 @@ export const PARTS = {
   aws: { account: '111111111111', region: 'eu-central-1' },
 };
 
-export function deployed(s3: object | null = S3) {
+export function createStacks(s3: object | null = S3) {
   const config = Config.parse({
-    ...PARTS,
+    ...BASE_CONFIG,
     ...(s3 && { secondVault: { s3 } }),
   });
   const app = new App({ context: { [UNBUNDLED]: true } });
@@ -53,21 +53,21 @@ export function deployed(s3: object | null = S3) {
 }
 
 /** Without the `Fn::Join`s: what CloudFormation would make of it, with references in angle brackets. */
-export function plain(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(plain);
+export function flattenIntrinsics(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(flattenIntrinsics);
   if (typeof value !== 'object' || value === null) return value;
   const entries = Object.entries(value);
   const [[name, inside] = ['', undefined]] = entries;
-  if (name === 'Fn::Join') return (inside as [string, unknown[]])[1].map(plain).join('');
+  if (name === 'Fn::Join') return (inside as [string, unknown[]])[1].map(flattenIntrinsics).join('');
   if (name === 'Ref') return inside === 'AWS::Partition' ? 'aws' : `<${String(inside)}>`;
   if (name === 'Fn::GetAtt') return `<${(inside as string[])[0]?.replace(/[0-9A-F]{8}$/, '')}>`;
-  return Object.fromEntries(entries.map(([key, each]) => [key, plain(each)]));
+  return Object.fromEntries(entries.map(([key, each]) => [key, flattenIntrinsics(each)]));
 }
 
-export const statementsOf = (template: Template, type: string, of: RegExp): Statement[] =>
+export const listStatements = (template: Template, type: string, of: RegExp): Statement[] =>
   Object.entries(template.findResources(type))
     .filter(([id]) => of.test(id))
     .flatMap(([, { Properties }]) => (Properties.PolicyDocument ?? Properties.KeyPolicy).Statement)
-    .map((each) => plain(each) as Statement);
+    .map((each) => flattenIntrinsics(each) as Statement);
 
-export const actions = (statements: readonly Statement[]) => statements.flatMap(({ Action }) => Action).toSorted();
+export const listActions = (statements: readonly Statement[]) => statements.flatMap(({ Action }) => Action).toSorted();

@@ -8,7 +8,7 @@ import { describe } from '@jest/globals';
 const run = promisify(execFile);
 
 /** A file system of `size`, such as `64m`, at `folder`, until `work` ends. */
-export async function onSmallDisk(folder: string, size: string, work: () => Promise<void>): Promise<void> {
+export async function withSmallDisk(folder: string, size: string, work: () => Promise<void>): Promise<void> {
   await mkdir(folder);
   await run('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', folder]);
   try {
@@ -19,9 +19,9 @@ export async function onSmallDisk(folder: string, size: string, work: () => Prom
 }
 
 /** Not even root may mount in some containers. */
-async function mayMount(): Promise<boolean> {
+async function canMount(): Promise<boolean> {
   const folder = join(await mkdtemp(join(tmpdir(), 'ledgerhold-mount-')), 'disk');
-  const mounted = await onSmallDisk(folder, '1m', async () => {}).then(
+  const mounted = await withSmallDisk(folder, '1m', async () => {}).then(
     () => true,
     () => false,
   );
@@ -29,7 +29,7 @@ async function mayMount(): Promise<boolean> {
   return mounted;
 }
 
-const mounts = await mayMount();
+const mounts = await canMount();
 
 /** `describe`, skipped by name where this process may not mount a file system. */
 export const describeWithMount: (name: string, tests: () => void) => void = mounts

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach } from '@jest/globals';
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { loadTestContext, type TestContextOptions } from './context.ts';
-import { backupToy, newKeys } from './sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from './sets/toy-sets.ts';
 
 /** When the toy sets are sealed. */
 export const SEALED_AT = new Date('2026-11-01T00:00:00Z');
@@ -18,7 +18,7 @@ export const CHAIN_NODE_CONFIG =
 
 /** Gives each test of the file a new folder with a signing key, for a config and a folder vault. */
 export function useStatusFolder() {
-  const keys = newKeys();
+  const keys = generateKeys();
   let cwd = '';
   beforeEach(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-status-'));
@@ -30,7 +30,7 @@ export function useStatusFolder() {
     keys,
     openVault,
     resolve: (path = '.') => join(cwd, path),
-    sealSet: (slot: string) => backupToy({ vault: openVault(), keys, now: () => SEALED_AT }, slot),
+    sealSet: (slot: string) => runToyBackup({ vault: openVault(), keys, now: () => SEALED_AT }, slot),
     /** Writes the config, and loads a context whose clock is `hours` after `SEALED_AT`. */
     async load(nodes: readonly string[], { hours = 1, more = '', ...options }: LoadOptions = {}) {
       const head =

@@ -4,13 +4,13 @@
  */
 import { createFolderVault } from '../../src/local/folder-vault.ts';
 
-async function* body(letter: string): AsyncGenerator<Uint8Array> {
+async function* generateBody(letter: string): AsyncGenerator<Uint8Array> {
   for (let chunk = 0; chunk < 30; chunk += 1) yield Buffer.alloc(100_000, letter);
 }
 
 const vault = createFolderVault(process.argv[2] ?? '');
 for (let number = 0; ; number += 1) {
   process.stdout.write(`${number}\n`);
-  await vault.writeOnce(`run/${number}/dump`, body(String(number % 10)));
+  await vault.writeOnce(`run/${number}/dump`, generateBody(String(number % 10)));
   await vault.putOnce(`run/${number}/receipt`, Buffer.from(String(number)));
 }

@@ -15,7 +15,7 @@ import { MemoryVault } from '../fakes/memory-vault.ts';
 
 type RecordPorts = Parameters<typeof createLedgerRecords>[1];
 
-export interface VerbWorld extends AsyncDisposable {
+export interface CommandFixture extends AsyncDisposable {
   readonly folder: string;
   readonly vault: MemoryVault;
   /** What was said to the person while the verb ran. */
@@ -28,7 +28,10 @@ export interface VerbWorld extends AsyncDisposable {
 }
 
 /** What a ledger's verbs get, with a vault in memory, real keys, and files in a folder of their own. */
-export async function verbWorld(ledger: string, now = () => new Date('2026-12-23T23:10:00.000Z')): Promise<VerbWorld> {
+export async function createCommandFixture(
+  ledger: string,
+  now = () => new Date('2026-12-23T23:10:00.000Z'),
+): Promise<CommandFixture> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-verb-'));
   const vault = new MemoryVault();
   const said: string[] = [];
@@ -49,7 +52,7 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
   };
   const recordsWith = (more: Partial<RecordPorts>) => createLedgerRecords(ledger, { ...usual, ...more });
   const records = recordsWith({});
-  const unused = (): never => {
+  const failUnexpectedCall = (): never => {
     throw new Error('this verb should not need it');
   };
   return {
@@ -64,15 +67,15 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
       records,
       person: 'op on night-machine',
       http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
-      secret: unused,
+      secret: failUnexpectedCall,
       formatCommand: (words) => `ledgerhold ${words}`,
       readDumpRows: async function* () {},
       readDatabaseRows: async function* () {},
-      newestSet: async (): Promise<Manifest | undefined> => undefined,
+      findNewestSet: async (): Promise<Manifest | undefined> => undefined,
       openComponent: () => Promise.reject(new NoSuchSet('validator-1', [])),
       queryFacts: async () => ({ unknown: 'no database in this test' }),
       readUserFile: async (path) => ({ path: join(folder, path), bytes: await readFile(join(folder, path)) }),
-      newFile: async (path) => join(folder, path),
+      resolveNewFilePath: async (path) => join(folder, path),
       writeSecret: async (path, bytes) =>
         writeFile(path, Buffer.concat(await Array.fromAsync(bytes)), { mode: 0o600, flag: 'wx' }),
       note: (line) => void said.push(line),
@@ -88,4 +91,4 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
   };
 }
 
-export const modeOf = async (path: string): Promise<string> => ((await stat(path)).mode & 0o777).toString(8);
+export const readFileMode = async (path: string): Promise<string> => ((await stat(path)).mode & 0o777).toString(8);

@@ -14,7 +14,7 @@ import {
   type StoreOptions,
   storeArtifact,
 } from '../../src/vault/artifact.ts';
-import { collect, cut, sample } from '../support/bytes.ts';
+import { collect, createSampleBytes, splitIntoChunks } from '../support/bytes.ts';
 
 const plain: StoreOptions = { content: 'bytes', compress: 'none', encryption: noEncryption, context: {} };
 
@@ -29,7 +29,7 @@ describe('an artifact', () => {
 
   let keys = 0;
   const stored = (bytes: Uint8Array, options: Partial<StoreOptions>, size = 70_000): Promise<Artifact> =>
-    storeArtifact(vault, `artifact-${(keys += 1)}`, cut(bytes, size), { ...plain, ...options });
+    storeArtifact(vault, `artifact-${(keys += 1)}`, splitIntoChunks(bytes, size), { ...plain, ...options });
 
   const ways = (['zstd', 'gzip', 'none'] as const).flatMap((compress) =>
     [true, false].map((secret) => [compress, secret] as const),
@@ -38,7 +38,7 @@ describe('an artifact', () => {
     const { identity, recipient } = await generateAgeIdentity();
     const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
     for (const size of [0, 1, 65_536, 3_000_001]) {
-      const bytes = sample(size);
+      const bytes = createSampleBytes(size);
       const artifact = await stored(bytes, { compress, encryption });
       const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
       expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
@@ -52,7 +52,7 @@ describe('an artifact', () => {
     async (compress, secret) => {
       const { identity, recipient } = await generateAgeIdentity();
       const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
-      const artifact = await stored(sample(500), { compress, encryption });
+      const artifact = await stored(createSampleBytes(500), { compress, encryption });
       const whole = await readFile(join(folder, artifact.key));
       for (let at = 0; at < whole.length; at += 11) {
         const changed = Buffer.from(whole);
@@ -68,8 +68,8 @@ describe('an artifact', () => {
   test.each(['zstd', 'gzip', 'none'] as const)(
     'that was cut, lengthened or swapped is damaged (%s)',
     async (compress) => {
-      const artifact = await stored(sample(100_000), { compress });
-      const other = await stored(sample(100_001), { compress });
+      const artifact = await stored(createSampleBytes(100_000), { compress });
+      const other = await stored(createSampleBytes(100_001), { compress });
       const whole = await readFile(join(folder, artifact.key));
       const swapped = await readFile(join(folder, other.key));
       for (const bytes of [
@@ -86,7 +86,7 @@ describe('an artifact', () => {
 
   test('that is encrypted is not opened without what opens it', async () => {
     const { recipient } = await generateAgeIdentity();
-    const artifact = await stored(sample(10), { encryption: createAgeEncryption([recipient]) });
+    const artifact = await stored(createSampleBytes(10), { encryption: createAgeEncryption([recipient]) });
     expect(() => openArtifact(vault, artifact)).toThrow(IdentityNeeded);
   });
 
@@ -97,7 +97,7 @@ describe('an artifact', () => {
       let closed = false;
       const source = async function* () {
         try {
-          for (let piece = 0; piece < 50; piece += 1) yield sample(100_000);
+          for (let piece = 0; piece < 50; piece += 1) yield createSampleBytes(100_000);
           throw broken;
         } finally {
           closed = true;
@@ -116,7 +116,7 @@ describe('an artifact', () => {
       const closed = Promise.withResolvers<void>();
       const source = async function* () {
         try {
-          for (;;) yield sample(100_000);
+          for (;;) yield createSampleBytes(100_000);
         } finally {
           closed.resolve();
         }

@@ -4,14 +4,21 @@ import type { Reading } from '../../src/core/sets/positions.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { backupToy, newKeys, reading, toyProtocol, toyRun, toySteps } from '../support/sets/toy-sets.ts';
+import {
+  buildReading,
+  buildToyRun,
+  createToySteps,
+  generateKeys,
+  runToyBackup,
+  toyProtocol,
+} from '../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const HEAD = 'sets/toy-1/manifests/00000002.json';
 
 async function twoSets() {
   const vault = new MemoryVault();
-  for (const slot of ['one', 'two']) await backupToy({ vault, keys }, slot);
+  for (const slot of ['one', 'two']) await runToyBackup({ vault, keys }, slot);
   const sealed = vault.objects.get(HEAD) ?? new Uint8Array();
   return { vault, sealed };
 }
@@ -28,19 +35,19 @@ describe('behind a manifest with', () => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, damaged(sealed));
     const before = [...vault.objects.keys()];
-    const refused = await toySteps({ vault, keys }, toyRun('three'))
+    const refused = await createToySteps({ vault, keys }, buildToyRun('three'))
       .claim()
       .catch((error: unknown) => error);
     expect(refused).toBeInstanceOf(ChainDamaged);
     expect(refused).toMatchObject({ kind: 'violation', message: expect.stringContaining(sha256(sealed)) });
     expect([...vault.objects.keys()]).toEqual(before);
     vault.objects.set(HEAD, sealed);
-    expect(await backupToy({ vault, keys }, 'three')).toMatchObject({ set: 'toy-1/3', verdict: 'proven' });
+    expect(await runToyBackup({ vault, keys }, 'three')).toMatchObject({ set: 'toy-1/3', verdict: 'proven' });
   });
 
   test.each(damages)('%s nothing is sealed, if it was damaged since the slot was claimed', async (_, damaged) => {
     const { vault, sealed } = await twoSets();
-    const steps = toySteps({ vault, keys }, toyRun('three'));
+    const steps = createToySteps({ vault, keys }, buildToyRun('three'));
     await steps.claim();
     await steps.capture();
     vault.objects.set(HEAD, damaged(sealed));
@@ -51,33 +58,33 @@ describe('behind a manifest with', () => {
   test('a bit turned over its own slot is not run again', async () => {
     const { vault, sealed } = await twoSets();
     vault.objects.set(HEAD, sealed.subarray(1));
-    await expect(backupToy({ vault, keys }, 'two')).rejects.toThrow(ChainDamaged);
-    expect(await backupToy({ vault, keys }, 'one')).toMatchObject({ outcome: 'sealed', set: 'toy-1/1' });
+    await expect(runToyBackup({ vault, keys }, 'two')).rejects.toThrow(ChainDamaged);
+    expect(await runToyBackup({ vault, keys }, 'one')).toMatchObject({ outcome: 'sealed', set: 'toy-1/1' });
   });
 });
 
 describe('the identity of a node', () => {
   const as = (identity: string | undefined): Record<'app' | 'ledger', Reading> => ({
-    app: { ...reading('app', 'seen', 5), ...(identity === undefined ? {} : { identity }) } as Reading,
-    ledger: reading('ledger', 'end', 7),
+    app: { ...buildReading('app', 'seen', 5), ...(identity === undefined ? {} : { identity }) } as Reading,
+    ledger: buildReading('ledger', 'end', 7),
   });
   const unread: Record<'app' | 'ledger', Reading> = {
     app: { status: 'unknown', reason: 'a new schema' },
-    ledger: reading('ledger', 'end', 7),
+    ledger: buildReading('ledger', 'end', 7),
   };
 
   test('is held against the newest set that tells it, until it is changed on purpose', async () => {
     const vault = new MemoryVault();
     const world = { vault, keys };
-    await backupToy(world, 'a', {}, as('PAR::a'));
-    await backupToy(world, 'unread', {}, unread);
-    await expect(backupToy(world, 'b', {}, as('PAR::b'))).rejects.toMatchObject({
+    await runToyBackup(world, 'a', {}, as('PAR::a'));
+    await runToyBackup(world, 'unread', {}, unread);
+    await expect(runToyBackup(world, 'b', {}, as('PAR::b'))).rejects.toMatchObject({
       name: 'IdentityChanged',
       message: 'app.identity of toy-1 is PAR::b, but was PAR::a in toy-1/1',
     });
-    await backupToy(world, 'purpose', { reason: 'config-change' }, unread);
-    await backupToy(world, 'b2', {}, as('PAR::b'));
-    await expect(backupToy(world, 'a2', {}, as('PAR::a'))).rejects.toMatchObject({ name: 'IdentityChanged' });
+    await runToyBackup(world, 'purpose', { reason: 'config-change' }, unread);
+    await runToyBackup(world, 'b2', {}, as('PAR::b'));
+    await expect(runToyBackup(world, 'a2', {}, as('PAR::a'))).rejects.toMatchObject({ name: 'IdentityChanged' });
     const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],

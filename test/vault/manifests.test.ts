@@ -2,11 +2,12 @@ import { expect, test } from '@jest/globals';
 import { NodeName } from '../../src/core/names.ts';
 import { findSet } from '../../src/vault/manifests.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
-import { backupToy, newKeys } from '../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 test('a word that fits sets of two nodes names them, and does not deny that there are any', async () => {
-  const world = { vault: new MemoryVault(), keys: newKeys() };
-  for (const node of ['toy-1', 'toy-2']) await backupToy(world, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
+  const world = { vault: new MemoryVault(), keys: generateKeys() };
+  for (const node of ['toy-1', 'toy-2'])
+    await runToyBackup(world, '2026-11-01T00:00:00Z', { node: NodeName.parse(node) });
   for (const word of ['latest', '1', '2026-11-01T00:00:00Z']) {
     await expect(findSet(world.vault, word)).rejects.toMatchObject({
       name: 'NoSuchSet',
@@ -17,8 +18,8 @@ test('a word that fits sets of two nodes names them, and does not deny that ther
 });
 
 test('a wrong name does not make the vault look empty', async () => {
-  const world = { vault: new MemoryVault(), keys: newKeys() };
-  await backupToy(world, '2026-11-01T00:00:00Z');
+  const world = { vault: new MemoryVault(), keys: generateKeys() };
+  await runToyBackup(world, '2026-11-01T00:00:00Z');
   await expect(findSet(world.vault, 'latest', 'toy-9')).rejects.toMatchObject({
     message: 'this vault has no set latest of toy-9',
     remedy: '`ledgerhold sets` lists what it has.',

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { throttleStream } from '../../src/vault/throttle.ts';
-import { cut } from '../support/bytes.ts';
+import { splitIntoChunks } from '../support/bytes.ts';
 
 /** A clock that moves only while somebody waits, or when told. */
 function fakeTimer() {
@@ -17,7 +17,7 @@ describe('a paced stream', () => {
     const law = async (size: number, rate: number) => {
       const timer = fakeTimer();
       let sent = 0;
-      for await (const bytes of throttleStream(cut(Buffer.alloc(20_000), size), rate, undefined, timer)) {
+      for await (const bytes of throttleStream(splitIntoChunks(Buffer.alloc(20_000), size), rate, undefined, timer)) {
         sent += bytes.length;
         expect(sent).toBeLessThanOrEqual(rate * 0.25 + (timer.now() / 1000) * rate + 1e-6);
       }
@@ -42,7 +42,7 @@ describe('a paced stream', () => {
   test('ends its wait when it is given up', async () => {
     const abort = new AbortController();
     const reading = (async () => {
-      for await (const _ of throttleStream(cut(Buffer.alloc(10), 5), 0.001, abort.signal));
+      for await (const _ of throttleStream(splitIntoChunks(Buffer.alloc(10), 5), 0.001, abort.signal));
     })();
     abort.abort();
     await expect(reading).rejects.toThrow('aborted');

@@ -1,5 +1,5 @@
 import type { S3Client } from '@aws-sdk/client-s3';
-import { validateBucketClaim } from '../../core/members/bucket-names.ts';
+import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, type Stored } from '../../core/members/delivery.ts';
 import { checkKey } from '../../vault/keys.ts';
 import type { S3VaultOptions } from '../s3/bucket.ts';
@@ -123,7 +123,7 @@ export function verifyEncryption(
 
 /** Throws `MemberRefused` if the registered values are invalid. Makes no request. */
 export function assertValidRegistration(target: MemberBucket): void {
-  const [fault] = validateBucketClaim(target);
+  const [fault] = validateSubmittedBucket(target);
   if (fault !== undefined) throw new MemberRefused(fault);
 }
 

@@ -4,7 +4,7 @@ import {
   DeleteObjectCommand,
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
-import { validateBucketClaim } from '../../core/members/bucket-names.ts';
+import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
@@ -47,7 +47,7 @@ interface CheckOptions {
  */
 export async function checkBucket(target: MemberBucket, options: CheckOptions): Promise<readonly MemberFault[]> {
   const { wasSound } = options;
-  const registrationFaults = validateBucketClaim(target);
+  const registrationFaults = validateSubmittedBucket(target);
   if (registrationFaults.length > 0) return registrationFaults;
   try {
     const faults = [...(await findExcessPermissions(target, options)), ...(await findCopyFaults(target, options))];

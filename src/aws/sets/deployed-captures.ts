@@ -12,15 +12,15 @@ export const ENDED = 'ended';
 export interface DeployedCapturesProps {
   readonly ends: CaptureTrackers;
   /** Undefined if the component is not configured. */
-  readonly sourceOf: (node: string, component: string) => DeployedSource | undefined;
+  readonly findSource: (node: string, component: string) => DeployedSource | undefined;
 }
 
 export const NotInLambda = defineCaptureFailure('NotInLambda', 'usage');
 
 /** Dispatches captures on AWS by kind of source. Handles have the form `<tracker kind> <tracker's handle>`. */
-export function createDeployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Captures {
+export function createDeployedCaptures({ ends, findSource }: DeployedCapturesProps): Captures {
   const requireSource = ({ node, component }: CaptureOrder): DeployedSource => {
-    const found = sourceOf(node, component);
+    const found = findSource(node, component);
     if (found !== undefined) return found;
     throw new NotInLambda(
       `no source is deployed for ${component} of ${node}`,

@@ -30,7 +30,7 @@ export interface DumpTaskSource {
   /** The database's location, shown to users and stored in the receipt. Contains no secret. */
   readonly at: string;
   readonly database: DumpSource;
-  readonly place: DumpTaskPlacement;
+  readonly placement: DumpTaskPlacement;
 }
 
 export interface DumpPorts {
@@ -46,19 +46,22 @@ export interface DumpPorts {
  * A source whose database is dumped by a Fargate task. The ECS client token is derived from the attempt, so a repeated
  * start returns the same task. Tokens expire after a day; a second task then finds the first one's claim in the vault.
  */
-export const createDumpTaskSource = ({ at, database, place }: DumpTaskSource, ports: DumpPorts): DeployedSource => ({
+export const createDumpTaskSource = (
+  { at, database, placement }: DumpTaskSource,
+  ports: DumpPorts,
+): DeployedSource => ({
   kind: 'dump',
   at,
   start: async (order) => {
     const dumpOrder = buildDumpOrder(order, database, ports);
-    const task = await withRetry(() => runTask(dumpOrder, place, ports.ecs), {
+    const task = await withRetry(() => runTask(dumpOrder, placement, ports.ecs), {
       delays: CAPACITY_BACKOFF_SECONDS,
       pause: ports.pause ?? sleep,
       isRetryable: (error) => error instanceof NoTaskCapacity,
     });
     const { network, node, slot, fence, component } = dumpOrder;
     const startedAt = ports.clock.now().toISOString();
-    const handle = { cluster: place.cluster, task, startedAt, of: { network, node, slot, fence, component } };
+    const handle = { cluster: placement.cluster, task, startedAt, of: { network, node, slot, fence, component } };
     return JSON.stringify(handle satisfies DumpHandle);
   },
 });
@@ -73,17 +76,17 @@ function buildDumpOrder(order: CaptureOrder, source: DumpSource, { heartbeatSeco
   return DumpOrder.parse({ network, node, slot, fence, component, protocol, role, source, heartbeatSeconds });
 }
 
-async function runTask(order: DumpOrder, place: DumpTaskPlacement, ecs: ECSClient): Promise<string> {
+async function runTask(order: DumpOrder, placement: DumpTaskPlacement, ecs: ECSClient): Promise<string> {
   const { node, slot, fence, component } = order;
   const command = new RunTaskCommand({
-    cluster: place.cluster,
-    taskDefinition: place.taskDefinition,
+    cluster: placement.cluster,
+    taskDefinition: placement.taskDefinition,
     launchType: 'FARGATE',
     count: 1,
     clientToken: computeClientToken(order),
     startedBy: 'ledgerhold',
     networkConfiguration: {
-      awsvpcConfiguration: { subnets: [...place.subnets], securityGroups: [...place.securityGroups] },
+      awsvpcConfiguration: { subnets: [...placement.subnets], securityGroups: [...placement.securityGroups] },
     },
     overrides: {
       containerOverrides: [

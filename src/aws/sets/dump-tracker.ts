@@ -18,7 +18,7 @@ import { type Artifact, type Captured, CaptureFailed } from '../../core/sets/rec
 import { getPollIntervalSeconds } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getRunPrefix } from '../../vault/layout.ts';
-import { readNewestHeartbeat, readResult } from '../../vault/sets/dump-records.ts';
+import { readDumpResult, readNewestHeartbeat } from '../../vault/sets/dump-records.ts';
 import type { CaptureTracker } from './deployed-source.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
@@ -61,7 +61,7 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
     },
     finish: async (text) => {
       const { of } = parseDumpHandle(text);
-      const result = await readResult(ports.vault, of);
+      const result = await readDumpResult(ports.vault, of);
       if (result === undefined) throw createMissingResultError(of);
       const captured = requireCaptured(of, result);
       for (const artifact of captured.artifacts) await assertArtifactStored(ports.vault, of, artifact);
@@ -73,12 +73,12 @@ export function createDumpTracker(ports: DumpTrackerPorts): CaptureTracker {
 }
 
 async function pollDumpProgress({ of, task, cluster, startedAt }: Handle, ports: DumpTrackerPorts) {
-  const result = await readResult(ports.vault, of);
+  const result = await readDumpResult(ports.vault, of);
   if (result !== undefined) return toFinalProgress(of, result);
   const described = await describeTask(ports.ecs, cluster, task, of);
   if (described?.lastStatus === 'STOPPED') {
     // The task may have written its result since the read above.
-    const late = await readResult(ports.vault, of);
+    const late = await readDumpResult(ports.vault, of);
     if (late !== undefined) return toFinalProgress(of, late);
     throw createTaskStoppedError(of, described);
   }

@@ -112,11 +112,11 @@ async function createSnapshot({ kind, id, source, tags }: Handle, rds: RDSClient
 
 /** Finds the snapshot with this attempt's name. Throws `SnapshotFailed` if another attempt created it. */
 async function findOwnSnapshot(
-  ours: Pick<Handle, 'kind' | 'id' | 'source' | 'tags'>,
+  expected: Pick<Handle, 'kind' | 'id' | 'source' | 'tags'>,
   rds: RDSClient,
 ): Promise<SnapshotFacts | undefined> {
-  const found = await describeSnapshot(rds, ours.kind, ours.id);
-  if (found !== undefined) assertOwnSnapshot(ours, found);
+  const found = await describeSnapshot(rds, expected.kind, expected.id);
+  if (found !== undefined) assertOwnSnapshot(expected, found);
   return found;
 }
 

@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import type { Clock } from '../../core/ports.ts';
-import { assertReady, DatabaseBusy, SourceUnusable } from '../../core/snapshots/rds.ts';
+import { assertReadyForSnapshot, DatabaseBusy, SourceUnusable } from '../../core/snapshots/rds.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { describeSource, type RdsSourceFacts } from './describe.ts';
@@ -44,7 +44,7 @@ export async function requireUsableSource(
     );
   }
   // Check the status last, so that problems that waiting cannot fix are reported first.
-  if (!begun) assertReady(id, found.status);
+  if (!begun) assertReadyForSnapshot(id, found.status);
   return found;
 }
 

@@ -7,7 +7,7 @@ export interface Ec2Deps {
   readonly region: string;
   readonly ec2: EC2Client;
   /** A client without retries: retrying CreateSnapshot could create a second snapshot. */
-  readonly once: EC2Client;
+  readonly ec2WithoutRetries: EC2Client;
   /** Rejects with the signal's reason. */
   pause(seconds: number, signal: AbortSignal): Promise<void>;
 }
@@ -20,7 +20,7 @@ export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): 
   return {
     region,
     ec2: createClient(5),
-    once: createClient(1),
+    ec2WithoutRetries: createClient(1),
     pause: async (seconds, signal) => {
       await sleep(seconds * 1000, undefined, { signal }).catch(() => signal.throwIfAborted());
     },

@@ -89,7 +89,7 @@ async function requestSnapshots(
     const all: SnapshotInfo[] = [];
     for (const VolumeId of ids) {
       const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotMetadata(attempt) });
-      all.push(await withRateLimitRetry([VolumeId], deps, signal, () => deps.once.send(buildCommand())));
+      all.push(await withRateLimitRetry([VolumeId], deps, signal, () => deps.ec2WithoutRetries.send(buildCommand())));
     }
     return all;
   }
@@ -99,7 +99,9 @@ async function requestSnapshots(
     ...(others.length > 0 && { ExcludeDataVolumeIds: others }),
   };
   const buildCommand = () => new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotMetadata(attempt) });
-  const { Snapshots = [] } = await withRateLimitRetry(ids, deps, signal, () => deps.once.send(buildCommand()));
+  const { Snapshots = [] } = await withRateLimitRetry(ids, deps, signal, () =>
+    deps.ec2WithoutRetries.send(buildCommand()),
+  );
   return Snapshots;
 }
 

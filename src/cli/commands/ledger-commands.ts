@@ -25,6 +25,6 @@ async function run(cli: CliContext, request: LedgerCommandRequest): Promise<Comm
   const { node, set, publicKey } = request.options;
   assertSetBelongsToNode(node, typeof set === 'string' ? set : undefined);
   const ctx = await loadContext(cli, typeof publicKey === 'object' ? { publicKey } : {});
-  const { code, data, text, status: ends = 'done' } = await runLedgerCommand(ctx, request);
-  return { exit: EXITS[ends], code, data, text, schema: request.command.schema };
+  const { code, data, text, status = 'done' } = await runLedgerCommand(ctx, request);
+  return { exit: EXITS[status], code, data, text, schema: request.command.schema };
 }

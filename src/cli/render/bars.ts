@@ -20,7 +20,7 @@ interface Line {
 }
 
 /** Progress bars for a terminal, one line for each name. */
-export function barProgress(stderr: Sink, names: readonly string[]): ProgressView {
+export function createBarProgress(stderr: Sink, names: readonly string[]): ProgressView {
   const lines = new Map(names.map((name) => [name, createLine(name)]));
   const stream = stderr as unknown as WriteStream;
   const logger = new ListrLogger({ processOutput: new ProcessOutput(stream, stream) });

@@ -43,8 +43,8 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
     progress: async (names) => {
       if (flags.quiet || stderr.isTTY !== true) return createPlainProgress(note, names);
       // Loaded only for terminals.
-      const { barProgress } = await import('./bars.ts');
-      return barProgress(stderr, names);
+      const { createBarProgress } = await import('./bars.ts');
+      return createBarProgress(stderr, names);
     },
     result: ({ exit, code, data, text, isDocument }) => {
       if (flags.json) writeJson({ ok: exit === 0, code, ...data });

@@ -1,7 +1,7 @@
 import { MAX_OBJECTS_PER_RECEIPT } from '../members/delivery.ts';
 
 /** Files and documents that a member gets. Sizes in bytes. */
-export interface Shipment {
+export interface DeliveryVolume {
   readonly manifests: number;
   /** One for each file, also if the member does not want the files themselves. */
   readonly records: number;
@@ -33,26 +33,26 @@ export const POLL_REQUESTS: Requests = { reads: 8, writes: 7 };
  */
 export const TURN_SECONDS = 9 * 60;
 
-export const countDeliveryTurns = ({ objects }: Shipment): number =>
+export const countDeliveryTurns = ({ objects }: DeliveryVolume): number =>
   Math.max(1, Math.ceil(objects / DELIVERY_ASSUMPTIONS.objectsPerSecond / TURN_SECONDS));
 
-export const estimateDeliverySeconds = ({ objects }: Shipment): number =>
+export const estimateDeliverySeconds = ({ objects }: DeliveryVolume): number =>
   objects / DELIVERY_ASSUMPTIONS.objectsPerSecond + DELIVERY_ASSUMPTIONS.turnSeconds;
 
 /** A receipt is written when it is half full, and at the end of a turn. */
-export const countDeliveryReceipts = ({ objects }: Shipment): number =>
+export const countDeliveryReceipts = ({ objects }: DeliveryVolume): number =>
   Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
 
 /** States of an execution: three, and two for each further turn. A test compares them with the definition. */
-export const countDeliveryTransitions = (shipment: Shipment): number => 3 + 2 * (countDeliveryTurns(shipment) - 1);
+export const countDeliveryTransitions = (volume: DeliveryVolume): number => 3 + 2 * (countDeliveryTurns(volume) - 1);
 
 /** Requests for one shipment to a member that already has files. A test counts them. */
-export function countDeliveryRequests(shipment: Shipment): Requests {
-  const turns = countDeliveryTurns(shipment);
+export function countDeliveryRequests(volume: DeliveryVolume): Requests {
+  const turns = countDeliveryTurns(volume);
   return {
     // A manifest is read with its agreement and signature, and a file's size before it is copied.
-    reads: 14 * turns + 3 * shipment.manifests + shipment.records + shipment.files,
+    reads: 14 * turns + 3 * volume.manifests + volume.records + volume.files,
     // Each receipt takes three requests: the receipt, its signature and the check for the public key.
-    writes: 13 * turns + 3 * countDeliveryReceipts(shipment),
+    writes: 13 * turns + 3 * countDeliveryReceipts(volume),
   };
 }

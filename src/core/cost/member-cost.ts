@@ -4,10 +4,10 @@ import {
   countDeliveryRequests,
   countDeliveryTransitions,
   countDeliveryTurns,
+  type DeliveryVolume,
   estimateDeliverySeconds,
   POLL_REQUESTS,
   type Requests,
-  type Shipment,
 } from './member-calls.ts';
 import { formatCount } from './month.ts';
 import type { Prices } from './prices.ts';
@@ -24,9 +24,9 @@ export interface MemberLoad {
   /** Whether we may read delivered files back. */
   readonly reads: boolean;
   /** The whole history until now. */
-  readonly history: Shipment;
+  readonly history: DeliveryVolume;
   /** What one run adds, and the number of runs in a month. */
-  readonly run: Shipment;
+  readonly run: DeliveryVolume;
   readonly runsAMonth: number;
 }
 
@@ -76,7 +76,7 @@ export function estimateMemberCost(load: MemberLoad, vaultPrices: Prices, member
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
 const computeBackfillAndMonth = (
   { history, run, runsAMonth }: MemberLoad,
-  of: (shipment: Shipment) => number,
+  of: (shipment: DeliveryVolume) => number,
 ): Dollars => ({
   backfill: of(history),
   month: runsAMonth * of(run),
@@ -123,7 +123,7 @@ function estimateNetworkShare(load: MemberLoad, prices: Prices): MemberCostLine[
 function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const readings = countReadBackTurns(load);
   const reading = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
-  const withReadings = (of: (shipment: Shipment) => number): Dollars => {
+  const withReadings = (of: (shipment: DeliveryVolume) => number): Dollars => {
     const { backfill, month } = computeBackfillAndMonth(load, of);
     return { backfill, month: month + readings * of(reading) };
   };

@@ -5,7 +5,7 @@ type Rule = Extract<State, { Type: 'Choice' }>['Choices'][number];
 /** The run-time decisions needed to simulate a workflow definition. */
 export interface RunScenario {
   /** How many items a Map has. `outerItemIndex` is the current item of the enclosing Map, from 0. */
-  readonly countItems: (map: string, turn: number) => number;
+  readonly countItems: (map: string, outerItemIndex: number) => number;
   /** Whether a Choice rule matches on the `visit`-th pass through its state, counted from 1 for each Map item. */
   readonly matchesRule: (rule: Rule, visit: number) => boolean;
 }
@@ -16,7 +16,7 @@ const MAX_VISITS = 100_000;
 export function* walkStates(
   { StartAt, States }: Pick<Processor, 'StartAt' | 'States'>,
   scenario: RunScenario,
-  turn = 0,
+  outerItemIndex = 0,
 ): Generator<State> {
   const visits = new Map<string, number>();
   for (let name: string | undefined = StartAt; name !== undefined; ) {
@@ -26,7 +26,7 @@ export function* walkStates(
     visits.set(name, visit);
     yield state;
     if (state.Type === 'Map') {
-      const items = scenario.countItems(name, turn);
+      const items = scenario.countItems(name, outerItemIndex);
       for (let item = 0; item < items; item++) yield* walkStates(state.ItemProcessor, scenario, item);
     }
     if (state.Type === 'Choice')
@@ -44,7 +44,7 @@ export interface BackupShape {
 /** Each state that a backup enters. */
 export const listBackupStates = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
   ...walkStates(definition, {
-    countItems: (map, turn) => (map === 'Wave after wave' ? waves.length : (waves[turn] ?? 0)),
+    countItems: (map, outerItemIndex) => (map === 'Wave after wave' ? waves.length : (waves[outerItemIndex] ?? 0)),
     matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
   }),
 ];

@@ -1,4 +1,4 @@
-import { type MemberFault, SUSPENDED_BY_HAND } from './members.ts';
+import { MANUAL_SUSPENSION_FAULT, type MemberFault } from './members.ts';
 
 /** What the alarms need to know about a member. Times are ISO 8601, UTC. */
 export interface WatchedMember {
@@ -30,7 +30,7 @@ export function evaluateMemberAlarms(
     MEMBER_LAGS: undefined,
     BACKFILL_STALLED: undefined,
   };
-  if (state === 'suspended' && fault?.name !== SUSPENDED_BY_HAND) {
+  if (state === 'suspended' && fault?.name !== MANUAL_SUSPENSION_FAULT) {
     messages.MEMBER_SUSPENDED = `${fault?.name}: ${fault?.message}`;
   }
   const oldest = member.behindSince.filter((since) => since !== null).toSorted()[0];

@@ -295,7 +295,7 @@ export const ROUTES = {
 export type RouteId = keyof typeof ROUTES;
 
 /** The API's own error names and their HTTP status. The member registry and the vault define further errors. */
-export const REFUSALS = {
+export const API_ERROR_STATUSES = {
   CallerUnknown: 403,
   NotYourMember: 403,
   OperatorOnly: 403,
@@ -313,9 +313,9 @@ export const REFUSALS = {
 } as const;
 
 export class ApiRefused extends LedgerholdError {
-  override readonly name: keyof typeof REFUSALS;
+  override readonly name: keyof typeof API_ERROR_STATUSES;
   readonly kind = 'refused';
-  constructor(name: keyof typeof REFUSALS, message: string, remedy: string) {
+  constructor(name: keyof typeof API_ERROR_STATUSES, message: string, remedy: string) {
     super(message, remedy);
     this.name = name;
   }

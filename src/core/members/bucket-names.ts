@@ -4,7 +4,7 @@ import type { BucketDestination } from './destination.ts';
 import type { MemberFault } from './members.ts';
 
 /** The bucket details that a member submits, before validation. */
-type BucketClaim = Pick<z.infer<typeof BucketDestination>, 'bucket' | 'region' | 'account' | 'kmsKey'> & {
+type SubmittedBucket = Pick<z.infer<typeof BucketDestination>, 'bucket' | 'region' | 'account' | 'kmsKey'> & {
   /** True for an S3 server other than AWS, which may use any region names. */
   readonly otherServer?: boolean;
   /** The partition of our delivery role. Default: `aws`. */
@@ -19,13 +19,13 @@ const RESERVED = /^(xn--|sthree-|amzn-s3-demo-)|(-s3alias|--ol-s3|--x-s3|--table
 const ACCOUNT_REGIONAL_NAME = new RegExp(`-(?<account>\\d{12})-(?<region>${REGION})-an$`);
 
 /** Validates the bucket details that a member submits, without a network call. */
-export function validateBucketClaim(claim: BucketClaim): readonly MemberFault[] {
-  return [validateBucketName(claim), validateRegion(claim), validateKeyArn(claim)].filter(
+export function validateSubmittedBucket(submitted: SubmittedBucket): readonly MemberFault[] {
+  return [validateBucketName(submitted), validateRegion(submitted), validateKeyArn(submitted)].filter(
     (fault) => fault !== undefined,
   );
 }
 
-function validateBucketName({ bucket, account, region }: BucketClaim): MemberFault | undefined {
+function validateBucketName({ bucket, account, region }: SubmittedBucket): MemberFault | undefined {
   if (!NAME.test(bucket) || RESERVED.test(bucket)) {
     return {
       name: 'BAD_NAME',
@@ -33,8 +33,12 @@ function validateBucketName({ bucket, account, region }: BucketClaim): MemberFau
       remedy: 'Give only the name of a general purpose bucket: 3 to 63 lower-case letters, digits and hyphens.',
     };
   }
-  const own = ACCOUNT_REGIONAL_NAME.exec(bucket)?.groups;
-  if (own === undefined ? !bucket.endsWith('-an') : own['account'] === account && own['region'] === region) {
+  const nameParts = ACCOUNT_REGIONAL_NAME.exec(bucket)?.groups;
+  if (
+    nameParts === undefined
+      ? !bucket.endsWith('-an')
+      : nameParts['account'] === account && nameParts['region'] === region
+  ) {
     return undefined;
   }
   return {
@@ -44,7 +48,7 @@ function validateBucketName({ bucket, account, region }: BucketClaim): MemberFau
   };
 }
 
-function validateRegion({ region, otherServer, partition = 'aws' }: BucketClaim): MemberFault | undefined {
+function validateRegion({ region, otherServer, partition = 'aws' }: SubmittedBucket): MemberFault | undefined {
   if (otherServer === true || getRegionPartition(region) === partition) return undefined;
   return {
     name: 'OUT_OF_REACH',
@@ -53,7 +57,7 @@ function validateRegion({ region, otherServer, partition = 'aws' }: BucketClaim)
   };
 }
 
-function validateKeyArn({ kmsKey, account, region }: BucketClaim): MemberFault | undefined {
+function validateKeyArn({ kmsKey, account, region }: SubmittedBucket): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
   return key?.['account'] === account && key['region'] === region

@@ -46,7 +46,7 @@ export const Stored = z.strictObject({
 export type Stored = z.infer<typeof Stored>;
 
 /** A position in a chain's history: the last manifest that a member has received. */
-export const Reach = z.strictObject({
+export const DeliveryPosition = z.strictObject({
   seq: Seq,
   /** Digest of the manifest. */
   sha256: Sha256,
@@ -54,18 +54,18 @@ export const Reach = z.strictObject({
   /** The last block up to there; null if there is none. */
   block: BlockNumber.nullable(),
 });
-export type Reach = z.infer<typeof Reach>;
+export type DeliveryPosition = z.infer<typeof DeliveryPosition>;
 
 /** A member's delivery progress for one chain. Chain files may lag behind the documents. */
 export const Cursor = z.strictObject({
-  ...Reach.shape,
+  ...DeliveryPosition.shape,
   /** Progress of the chain files; null if none were delivered, absent if it equals that of the documents. */
-  files: Reach.nullable().optional(),
+  files: DeliveryPosition.nullable().optional(),
 });
 export type Cursor = z.infer<typeof Cursor>;
 
 /** Returns the last manifest whose chain files the member has received. */
-export const getFilesReach = (cursor: Cursor | undefined): Reach | undefined =>
+export const getFilesPosition = (cursor: Cursor | undefined): DeliveryPosition | undefined =>
   cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
 
 export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean =>
@@ -74,18 +74,26 @@ export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: st
 export const wantsChainFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
 
 /** Returns the last manifest for which the member has received everything that it subscribes to. */
-export const getMemberReach = (cursor: Cursor | undefined, member: Pick<Member, 'chainFiles'>): Reach | undefined =>
-  wantsChainFiles(member) ? getFilesReach(cursor) : cursor;
+export const getMemberPosition = (
+  cursor: Cursor | undefined,
+  member: Pick<Member, 'chainFiles'>,
+): DeliveryPosition | undefined => (wantsChainFiles(member) ? getFilesPosition(cursor) : cursor);
 
-const pickFurtherReach = (a: Reach | undefined, b: Reach | undefined) => ((b?.seq ?? 0) > (a?.seq ?? 0) ? b : a);
+const pickLaterPosition = (a: DeliveryPosition | undefined, b: DeliveryPosition | undefined) =>
+  (b?.seq ?? 0) > (a?.seq ?? 0) ? b : a;
 
-const toReach = ({ seq, sha256, sealedAt, block }: Reach): Reach => ({ seq, sha256, sealedAt, block });
+const toDeliveryPosition = ({ seq, sha256, sealedAt, block }: DeliveryPosition): DeliveryPosition => ({
+  seq,
+  sha256,
+  sealedAt,
+  block,
+});
 
 /** Merges two cursors of one chain, which may both have moved. */
 export function mergeChainCursors(a: Cursor | undefined, b: Cursor): Cursor {
-  const all = toReach(pickFurtherReach(a, b) ?? b);
-  const files = pickFurtherReach(getFilesReach(a), getFilesReach(b));
-  return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : toReach(files) };
+  const all = toDeliveryPosition(pickLaterPosition(a, b) ?? b);
+  const files = pickLaterPosition(getFilesPosition(a), getFilesPosition(b));
+  return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : toDeliveryPosition(files) };
 }
 
 /** Sums over all receipts since the destination was registered. */
@@ -141,12 +149,12 @@ export type DeliveryReceipt = z.infer<typeof DeliveryReceipt>;
 export type Delivered = DeliveryReceipt['delivered'][number];
 
 /** Whether the cursors already cover an object. */
-export function isReached(
+export function isCoveredByCursors(
   { key, kind, manifest }: Pick<Delivered, 'key' | 'kind' | 'manifest'>,
   cursors: DeliveryReceipt['cursors'],
 ): boolean {
   const cursor = cursors[key.split('/')[1] ?? ''];
-  return (manifest ?? 0) <= ((kind === 'file' ? getFilesReach(cursor) : cursor)?.seq ?? 0);
+  return (manifest ?? 0) <= ((kind === 'file' ? getFilesPosition(cursor) : cursor)?.seq ?? 0);
 }
 
 /** At about 400 bytes per object, this keeps a receipt far below the size limit for documents. */

@@ -28,7 +28,7 @@ export const CheckReport = z.strictObject({
 export type CheckReport = z.infer<typeof CheckReport>;
 
 /** The fault's name if an operator has suspended the member. */
-export const SUSPENDED_BY_HAND = 'SUSPENDED';
+export const MANUAL_SUSPENSION_FAULT = 'SUSPENDED';
 
 const MemberState = z.enum(['invited', 'checked', 'active', 'degraded', 'suspended', 'left']);
 type MemberState = z.infer<typeof MemberState>;
@@ -253,7 +253,7 @@ export const isSuspendedForMissingDisk = ({
 }: Pick<MemberFields, 'state' | 'destination' | 'fault'>): boolean =>
   state === 'suspended' && destination?.kind === 'folder' && DISK_FAULTS.includes(fault?.name ?? '');
 
-const isManualSuspension = (fault: MemberFault | null): boolean => fault?.name === SUSPENDED_BY_HAND;
+const isManualSuspension = (fault: MemberFault | null): boolean => fault?.name === MANUAL_SUSPENSION_FAULT;
 
 function pickMemberFields(member: Member): MemberFields {
   const { state, destination, since, environmentBackupTarget, targetSince, chains, check, fault, retry } = member;

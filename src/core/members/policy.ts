@@ -49,9 +49,9 @@ const buildPolicyDocument = (Statement: readonly Statement[]): PolicyDocument =>
 export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
   const bucket = buildBucketArn(access);
   const objects = `${bucket}/${getMemberPrefix(access.network, access.member)}*`;
-  const adds = ['s3:PutObject', 's3:AbortMultipartUpload'];
-  const readsBack = access.reads === true ? ['s3:GetObject'] : [];
-  const allowedActions = [...adds, ...readsBack];
+  const writeActions = ['s3:PutObject', 's3:AbortMultipartUpload'];
+  const readActions = access.reads === true ? ['s3:GetObject'] : [];
+  const allowedActions = [...writeActions, ...readActions];
   const role = buildDeliveryRolePrincipal(access);
   const buildRoleStatement = (Sid: string, Effect: Statement['Effect'], what: Partial<Statement>): Statement => ({
     Sid,
@@ -62,8 +62,8 @@ export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
   });
   return buildPolicyDocument([
     buildHttpsOnlyStatement(bucket),
-    buildRoleStatement('DeliveryAdds', 'Allow', { Action: adds, Resource: objects }),
-    ...readsBack.map((Action) => buildRoleStatement('DeliveryReadsBack', 'Allow', { Action, Resource: objects })),
+    buildRoleStatement('DeliveryAdds', 'Allow', { Action: writeActions, Resource: objects }),
+    ...readActions.map((Action) => buildRoleStatement('DeliveryReadsBack', 'Allow', { Action, Resource: objects })),
     buildRoleStatement('DeliveryDoesNothingElse', 'Deny', {
       NotAction: allowedActions,
       Resource: [bucket, `${bucket}/*`],
@@ -104,7 +104,7 @@ const SSE_CUSTOMER_HEADER = 's3:x-amz-server-side-encryption-customer-algorithm'
  */
 function buildEncryptionStatements(objects: string, keyArn: string | undefined): Statement[] {
   const requireHeader = (header: string) => ({ Null: { [header]: 'false' } });
-  const own = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
+  const expectedEncryption = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
   const deny = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
     Sid,
     Effect: 'Deny',
@@ -114,7 +114,7 @@ function buildEncryptionStatements(objects: string, keyArn: string | undefined):
     Condition,
   });
   return [
-    deny('NoOtherEncryption', { ...requireHeader(SSE_HEADER), StringNotEquals: own }),
+    deny('NoOtherEncryption', { ...requireHeader(SSE_HEADER), StringNotEquals: expectedEncryption }),
     deny('NoOtherKey', {
       ...requireHeader(SSE_KMS_KEY_HEADER),
       ...(keyArn && { StringNotEquals: { [SSE_KMS_KEY_HEADER]: keyArn } }),
@@ -149,15 +149,15 @@ export function buildMemberKeyStatement(access: MemberAccess, region: string): S
 /** Builds the policy of a bucket's new key: the member controls it, and we get only `buildMemberKeyStatement`. */
 export const buildMemberKeyPolicy = (
   access: MemberAccess,
-  place: { readonly account: string; readonly region: string },
+  location: { readonly account: string; readonly region: string },
 ) =>
   buildPolicyDocument([
     {
       Sid: 'MemberRules',
       Effect: 'Allow',
-      Principal: buildAccountPrincipal(place.account, access.partition),
+      Principal: buildAccountPrincipal(location.account, access.partition),
       Action: 'kms:*',
       Resource: '*',
     },
-    buildMemberKeyStatement(access, place.region),
+    buildMemberKeyStatement(access, location.region),
   ]);

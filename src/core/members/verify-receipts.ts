@@ -5,11 +5,11 @@ import {
   addDeliveryTotals,
   type Cursor,
   type Delivered,
+  type DeliveryPosition,
   type DeliveryReceipt,
   type DeliveryTotals,
-  getFilesReach,
+  getFilesPosition,
   NOTHING_DELIVERED,
-  type Reach,
 } from './delivery.ts';
 import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
 
@@ -56,7 +56,7 @@ export function buildReceiptContext(
   const deliveredObjects = new Set<DeliverableObject>(receipt.trust.flatMap((key) => objects.get(key) ?? []));
   for (const { node, seq, objects: added } of units) {
     const cursor = receipt.cursors[node];
-    const files = getFilesReach(cursor)?.seq ?? 0;
+    const files = getFilesPosition(cursor)?.seq ?? 0;
     const others = cursor?.seq ?? 0;
     for (const each of added) if (seq <= (each.kind === 'file' ? files : others)) deliveredObjects.add(each);
   }
@@ -68,11 +68,11 @@ export function verifyDeliveryReceipt(
   key: string,
   value: DeliveryReceipt,
   context: ReceiptContext,
-  shared: DeliverableIndex,
+  deliverables: DeliverableIndex,
 ): Finding[] {
   return [
-    ...verifyDeliveredObjects(key, value, context.deliveredObjects, shared),
-    ...verifyCursors(key, value, context, shared),
+    ...verifyDeliveredObjects(key, value, context.deliveredObjects, deliverables),
+    ...verifyCursors(key, value, context, deliverables),
     ...(context.known
       ? [...verifyTotals(key, value, context.before), ...verifyTrustList(key, value, context.before)]
       : []),
@@ -83,13 +83,13 @@ function verifyDeliveredObjects(
   about: string,
   { delivered }: DeliveryReceipt,
   deliveredObjects: Set<DeliverableObject>,
-  shared: DeliverableIndex,
+  deliverables: DeliverableIndex,
 ): Finding[] {
   const wrong: string[] = [];
   const twice: string[] = [];
   const unknown: string[] = [];
   for (const { key, size, sha256, kind } of delivered) {
-    const listed = shared.objects.get(key);
+    const listed = deliverables.objects.get(key);
     if (listed === undefined) unknown.push(key);
     else {
       if (deliveredObjects.has(listed)) twice.push(key);
@@ -118,13 +118,13 @@ const summarizeKeys = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first} and ${more.length} more`;
 
 /** Chain files have their own position in a cursor, because they may lag behind the other objects. */
-const fileSide = { getPosition: getFilesReach, includesKind: (kind: string) => kind === 'file' };
+const fileSide = { getPosition: getFilesPosition, includesKind: (kind: string) => kind === 'file' };
 const documentSide = {
   getPosition: (cursor: Cursor | undefined) => cursor,
   includesKind: (kind: string) => kind !== 'file',
 };
 
-const isSameReach = (a: Reach, b: Reach | null | undefined): boolean =>
+const isSamePosition = (a: DeliveryPosition, b: DeliveryPosition | null | undefined): boolean =>
   a.seq === b?.seq && a.sha256 === b.sha256 && a.sealedAt === b.sealedAt && a.block === b.block;
 
 /** A cursor must not go back, must be a manifest of the history, and every object before it must be in a receipt. */
@@ -132,33 +132,33 @@ function verifyCursors(
   about: string,
   value: DeliveryReceipt,
   { before, deliveredObjects, isComplete }: ReceiptContext,
-  shared: DeliverableIndex,
+  deliverables: DeliverableIndex,
 ) {
   const found: Finding[] = [];
   const reportWrongCursor = (text: string) =>
     void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
   for (const [node, old] of Object.entries(before?.cursors ?? {})) {
     const now = value.cursors[node];
-    const back =
+    const regressed =
       now === undefined ||
       now.seq < old.seq ||
       (now.seq === old.seq && now.sha256 !== old.sha256) ||
-      (getFilesReach(now)?.seq ?? 0) < (getFilesReach(old)?.seq ?? 0);
-    if (back) reportWrongCursor(`moves ${node} back before manifest ${old.seq}`);
+      (getFilesPosition(now)?.seq ?? 0) < (getFilesPosition(old)?.seq ?? 0);
+    if (regressed) reportWrongCursor(`moves ${node} back before manifest ${old.seq}`);
   }
   for (const [node, cursor] of Object.entries(value.cursors)) {
     const old = before?.cursors[node];
     // A position that has not moved was already verified with the previous receipt.
-    const reaches = [cursor, ...(cursor.files ? [cursor.files] : [])].filter(
-      (place) => !isSameReach(place, old) && !isSameReach(place, old?.files),
+    const positions = [cursor, ...(cursor.files ? [cursor.files] : [])].filter(
+      (position) => !isSamePosition(position, old) && !isSamePosition(position, old?.files),
     );
-    const unknown = reaches.filter(({ seq }) => shared.findUnit(node, seq) === undefined);
+    const unknown = positions.filter(({ seq }) => deliverables.findUnit(node, seq) === undefined);
     if (unknown.length > 0) {
       found.push(...reportUnlistedObjects(about, [`manifest ${unknown[0]?.seq} of ${node}`]));
       continue;
     }
-    for (const { seq, sha256, sealedAt, block } of reaches) {
-      const unit = shared.findUnit(node, seq);
+    for (const { seq, sha256, sealedAt, block } of positions) {
+      const unit = deliverables.findUnit(node, seq);
       const same = unit?.sha256 === sha256 && unit.sealedAt === sealedAt && (unit.head?.number ?? null) === block;
       if (!same) reportWrongCursor(`has another manifest ${seq} of ${node} than this vault`);
     }
@@ -167,7 +167,7 @@ function verifyCursors(
     for (const side of [fileSide, documentSide]) {
       const upTo = side.getPosition(cursor)?.seq ?? 0;
       for (let n = (side.getPosition(before?.cursors[node])?.seq ?? 0) + 1; n <= upTo; n++) {
-        const objects = shared.findUnit(node, n)?.objects.filter(({ kind }) => side.includesKind(kind)) ?? [];
+        const objects = deliverables.findUnit(node, n)?.objects.filter(({ kind }) => side.includesKind(kind)) ?? [];
         missing.push(...objects.filter((each) => !deliveredObjects.has(each)).map(({ key }) => key));
       }
     }
@@ -208,8 +208,8 @@ function verifyTrustList(about: string, { trust, delivered }: DeliveryReceipt, b
 export function verifyReadBack(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
   const upTo = [...(before?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (value.whole) upTo[value.day % READ_BACK_DAYS] = value.receipts;
-  const back = (['day', 'receipts', 'proven'] as const).filter((name) => value[name] < (before?.[name] ?? 0));
-  const names = [...back, ...(upTo.every((n, day) => n === value.upTo[day]) ? [] : ['upTo'])];
+  const regressed = (['day', 'receipts', 'proven'] as const).filter((name) => value[name] < (before?.[name] ?? 0));
+  const names = [...regressed, ...(upTo.every((n, day) => n === value.upTo[day]) ? [] : ['upTo'])];
   if (names.length === 0) return [];
   return [
     createViolation('READ_BACK_WRONG', about, `${about} does not follow from the proof before it: ${names.join(', ')}`),

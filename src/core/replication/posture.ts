@@ -44,11 +44,11 @@ const SYNCHRONOUS_COMMITS = ['on', 'remote_write', 'remote_apply'];
 export function detectReplication({ commit, names, standbys, hidden }: Primary): DetectedReplication {
   const all = standbys.map(({ name }) => name);
   const waitedFor = standbys.filter(({ isSynchronous }) => isSynchronous);
-  const unseen: DetectedReplication = { mode: 'unknown', why: 'its user may not see the standbys', commit };
+  const undetermined: DetectedReplication = { mode: 'unknown', why: 'its user may not see the standbys', commit };
   if (names === '' || !SYNCHRONOUS_COMMITS.includes(commit)) {
     if (standbys.length + hidden === 0) return { mode: 'none', why: 'no standby is connected', commit };
     // A hidden replication connection may be a base backup rather than a standby.
-    if (standbys.length === 0) return unseen;
+    if (standbys.length === 0) return undetermined;
     const why = names === '' ? 'synchronous_standby_names is empty' : `synchronous_commit is ${commit}`;
     return { mode: 'asynchronous', why: `${why}, and it streams to ${all.join(', ')}`, commit, behind: all };
   }
@@ -59,7 +59,7 @@ export function detectReplication({ commit, names, standbys, hidden }: Primary):
     const any = waitedFor.length > needed ? `${needed} of ` : '';
     return { mode: 'synchronous', why: `to ${any}${waitedFor.map(({ name }) => name).join(', ')}${lagNote}`, commit };
   }
-  if (hidden > 0) return unseen;
+  if (hidden > 0) return undetermined;
   const why = `too few of synchronous_standby_names (${names}) are connected`;
   return { mode: 'none', why, isStuck: true, commit };
 }
@@ -111,8 +111,8 @@ export function listReplicationConcerns(part: Replicated, all: readonly Replicat
     return createConcern('fail', `every commit waits, because ${why}`, remedy);
   }
   const isSource = part.laws.some(({ upper, withinNode }) => upper.role === part.role && withinNode !== true);
-  const isAlone = mode !== 'asynchronous' && commit === LOCAL_COMMIT;
-  if (isSource && commit !== undefined && !SEQUENCER_COMMITS.includes(commit) && !isAlone) {
+  const isSafeLocalCommit = mode !== 'asynchronous' && commit === LOCAL_COMMIT;
+  if (isSource && commit !== undefined && !SEQUENCER_COMMITS.includes(commit) && !isSafeLocalCommit) {
     const danger = commit === 'off' ? ', and after a crash its members can be ahead of it' : '';
     const text = `synchronous_commit is ${commit}; what other nodes read from needs ${SEQUENCER_COMMITS.join(' or ')}${danger}`;
     return createConcern('fail', text, 'Set synchronous_commit = on on its server, and reload the settings.');

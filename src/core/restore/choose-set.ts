@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../errors.ts';
 import type { Verdict } from '../sets/positions.ts';
-import { AGELESS, describeAge } from './set-age.ts';
+import { AGE_EXEMPTION_REASON, describeAge } from './set-age.ts';
 
 /** What `chooseSet` needs to know about a set. */
 export interface Candidate {
@@ -165,7 +165,7 @@ export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOpt
 /** Returns the waived `old` hazard of a set that is exempt from the age limit. `apply` needs it in the plan. */
 export function listWaived(set: Candidate, { now, policy }: ChooseSetOptions): { hazard: 'old'; why: string }[] {
   const isWaived = set.isAgeless === true && checkAgeLimit(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
-  return isWaived ? [{ hazard: 'old', why: AGELESS }] : [];
+  return isWaived ? [{ hazard: 'old', why: AGE_EXEMPTION_REASON }] : [];
 }
 
 /** The last moment at which a state from `takenAt` is not too old. */

@@ -38,7 +38,7 @@ export function chooseStates(
   const links = buildLinks(parts, invariants);
   const order = orderSourcesFirst(parts, links);
   const all = listCandidateStates(parts, links, order);
-  const solution = solve(all, links, order);
+  const solution = findConsistentStates(all, links, order);
   if (solution !== undefined) return { fits: true, decisions: buildDecisions(parts, links, solution) };
   const getRepairRank = (index: number): number => {
     const at = repairedFirst.indexOf(parts[index]?.role ?? '');
@@ -49,7 +49,7 @@ export function chooseStates(
   let found: CandidateStates = open;
   for (const index of order.toSorted((a, b) => getRepairRank(b) - getRepairRank(a))) {
     const more = open.with(index, all[index]);
-    const solved = solve(more, links, order);
+    const solved = findConsistentStates(more, links, order);
     if (solved !== undefined) [open, found] = [more, solved];
   }
   return { fits: false, decisions: buildDecisions(parts, links, found) };
@@ -65,12 +65,12 @@ export function listRequiredUnreadParts(
   unread: ReadonlySet<string>,
 ): string[] {
   const parts = decisions.map(({ part }) => part);
-  const unplaced = decisions.filter(({ part, choice }) => {
+  const withoutPosition = decisions.filter(({ part, choice }) => {
     const state = part.states.find((each) => each.choice === choice);
     return !unread.has(part.id) && state !== undefined && choice.kind !== 'stay' && state.reading === undefined;
   });
-  const goingBack = includeReaders(parts, invariants, new Set(unplaced.map(({ part }) => part.id)));
-  return [...unread].filter((id) => !goingBack.has(id));
+  const rolledBack = includeReaders(parts, invariants, new Set(withoutPosition.map(({ part }) => part.id)));
+  return [...unread].filter((id) => !rolledBack.has(id));
 }
 
 /** For each part the states that are still possible; undefined: the part is left out. */
@@ -95,20 +95,20 @@ function listCandidateStates(
   links: readonly Link[],
   order: readonly number[],
 ): CandidateStates {
-  const unsteady = new Set<number>();
+  const affectedByLoss = new Set<number>();
   const open: number[][] = parts.map(() => []);
   for (const index of order) {
     const states = parts[index]?.states ?? [];
     const survives = states[0]?.choice.kind === 'stay' && states[0].against === undefined;
-    const followsLost = links.some(({ lower, upper }) => lower === index && unsteady.has(upper));
-    if (!survives || followsLost) unsteady.add(index);
+    const followsLost = links.some(({ lower, upper }) => lower === index && affectedByLoss.has(upper));
+    if (!survives || followsLost) affectedByLoss.add(index);
     open[index] = survives && !followsLost ? [0] : [...states.keys()].filter((at) => states[at]?.against === undefined);
   }
   return open;
 }
 
 /** Picks one conflict-free state for each included component by backtracking. Undefined if that is impossible. */
-function solve(
+function findConsistentStates(
   candidates: CandidateStates,
   links: readonly Link[],
   order: readonly number[],
@@ -119,7 +119,7 @@ function solve(
   const next = order.find((index) => (open[index]?.length ?? 0) > 1);
   if (next === undefined) return open;
   for (const state of open[next] ?? []) {
-    const solved = solve(open.with(next, [state]), links, order, next);
+    const solved = findConsistentStates(open.with(next, [state]), links, order, next);
     if (solved !== undefined) return solved;
   }
   return undefined;

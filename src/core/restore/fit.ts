@@ -74,7 +74,7 @@ export type StateConflict =
   | { readonly kind: 'unconfirmed' };
 
 /** Whether an invariant between the roles of two components applies to this particular pair. */
-export const areCompared = (
+export const isPairCoveredByInvariant = (
   { withinNode }: Invariant,
   lower: Pick<Part, 'node' | 'reads'>,
   upper: Pick<Part, 'id' | 'node'>,
@@ -93,7 +93,7 @@ export const buildLinks = (parts: readonly Part[], invariants: readonly Invarian
     const uppers = listSides('upper');
     return listSides('lower').flatMap((lower) =>
       uppers.flatMap((upper) => {
-        if (!areCompared(invariant, lower.part, upper.part)) return [];
+        if (!isPairCoveredByInvariant(invariant, lower.part, upper.part)) return [];
         const others = uppers.filter((each) => each !== upper);
         const conflict = createConflictFinder(lower, upper, { others, lineage: invariant.lineage });
         return conflict === undefined ? [] : [{ lower: lower.index, upper: upper.index, findConflict: conflict }];
@@ -111,7 +111,7 @@ interface Side {
 type Positions = readonly (bigint | undefined)[];
 
 /** Positions of two parts in one scope; for each state one, or undefined. */
-interface Lane {
+interface ScopePositions {
   readonly scope: string;
   readonly unit: Counter['unit'];
   readonly lower: Positions;
@@ -132,32 +132,41 @@ function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link[
   const lower = one.part;
   const upper = other.part;
   const timeline = buildPartTimeline(upper);
-  const lanes = [...buildSharedLanes(one, other), ...buildUpgradeLanes(one, other, upgrades)];
+  const scopes = [...buildSharedScopePositions(one, other), ...buildUpgradeScopePositions(one, other, upgrades)];
   const isRead = ({ reading }: State) => reading?.status === 'known';
   const areRead = lower.states.every(isRead) && upper.states.every(isRead);
-  if (areRead && lanes.length === 0) return undefined;
+  if (areRead && scopes.length === 0) return undefined;
   const lowerTimeline = buildPartTimeline(lower);
-  return (below, above) => {
-    const mine = lower.states[below];
-    const theirs = upper.states[above];
-    if (mine === undefined || theirs === undefined) throw new RangeError(`no state ${below} or ${above}`);
-    if (readsAnotherSource(mine.reading, theirs.reading))
-      return findForeignSourceConflict(lower, mine, upgrades.others);
-    if (!areRead && !(isRead(mine) && isRead(theirs))) {
+  return (readerIndex, sourceIndex) => {
+    const readerState = lower.states[readerIndex];
+    const sourceState = upper.states[sourceIndex];
+    if (readerState === undefined || sourceState === undefined)
+      throw new RangeError(`no state ${readerIndex} or ${sourceIndex}`);
+    if (readsAnotherSource(readerState.reading, sourceState.reading))
+      return findForeignSourceConflict(lower, readerState, upgrades.others);
+    if (!areRead && !(isRead(readerState) && isRead(sourceState))) {
       const reader = { ...one, timeline: lowerTimeline };
       return (
-        findTimeConflict(mine, theirs, timeline) ??
-        findPruningConflictByTime(mine, theirs) ??
-        findMissedRestore(reader, mine, theirs, timeline)
+        findTimeConflict(readerState, sourceState, timeline) ??
+        findPruningConflictByTime(readerState, sourceState) ??
+        findMissedRestore(reader, readerState, sourceState, timeline)
       );
     }
-    for (const lane of lanes) {
-      if (hasLeftScope(lane, upper, above) && upgrades.others.some((each) => isServingScope(each, lane.scope)))
+    for (const scoped of scopes) {
+      if (
+        hasLeftScope(scoped, upper, sourceIndex) &&
+        upgrades.others.some((each) => isServingScope(each, scoped.scope))
+      )
         continue;
       const history = { states: upper.states, timeline, counter: other.counter };
       const found =
-        findPositionConflict(lane, [below, mine], [above, theirs], history) ??
-        findPruningConflict(lane, below, findPruningBound(theirs.reading, other.counter, lane.scope), upgrades.others);
+        findPositionConflict(scoped, [readerIndex, readerState], [sourceIndex, sourceState], history) ??
+        findPruningConflict(
+          scoped,
+          readerIndex,
+          findPruningBound(sourceState.reading, other.counter, scoped.scope),
+          upgrades.others,
+        );
       if (found !== undefined) return found;
     }
     return undefined;
@@ -174,25 +183,25 @@ interface SourceHistory {
 }
 
 function findPositionConflict(
-  lane: Lane,
-  [below, mine]: Indexed,
-  [above, theirs]: Indexed,
+  scoped: ScopePositions,
+  [readerIndex, readerState]: Indexed,
+  [sourceIndex, sourceState]: Indexed,
   history: SourceHistory,
 ): StateConflict | undefined {
-  const value = lane.lower[below];
-  const limit = lane.upper[above];
+  const value = scoped.lower[readerIndex];
+  const limit = scoped.upper[sourceIndex];
   if (value === undefined) return undefined;
-  if (limit === undefined) return { kind: 'absent', scope: lane.scope };
-  if (value > limit) return { kind: 'ahead', by: value - limit, unit: lane.unit };
-  if (hasUndoneEvent(lane, value, [mine, theirs], history)) return { kind: 'undone' };
-  const divergence = history.timeline.findDivergence(mine.at, theirs.at);
+  if (limit === undefined) return { kind: 'absent', scope: scoped.scope };
+  if (value > limit) return { kind: 'ahead', by: value - limit, unit: scoped.unit };
+  if (hasUndoneEvent(scoped, value, [readerState, sourceState], history)) return { kind: 'undone' };
+  const divergence = history.timeline.findDivergence(readerState.at, sourceState.at);
   if (divergence !== undefined) {
-    const common = findBranchPosition(divergence, lane, history);
+    const common = findBranchPosition(divergence, scoped, history);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
-  const from = Math.min(mine.at, theirs.at);
-  const to = Math.max(mine.at, theirs.at);
-  const isUndone = lane.drops.some((drop) => {
+  const from = Math.min(readerState.at, sourceState.at);
+  const to = Math.max(readerState.at, sourceState.at);
+  const isUndone = scoped.drops.some((drop) => {
     const isBetween = from < drop.at && drop.at < to;
     return isBetween && drop.value < value && history.timeline.findDivergence(drop.at, to) === undefined;
   });
@@ -213,18 +222,18 @@ function findForeignSourceConflict(
 
 /** Reports a reader whose next events were pruned (it is below `bound`), unless another surviving source has them. */
 function findPruningConflict(
-  lane: Lane,
-  below: number,
+  scoped: ScopePositions,
+  readerIndex: number,
   bound: bigint | undefined,
   others: readonly Side[],
 ): StateConflict | undefined {
-  const value = lane.lower[below];
+  const value = scoped.lower[readerIndex];
   if (value === undefined || bound === undefined || value >= bound) return undefined;
   const isServed = others.some((other) => {
-    const otherBound = findPruningBound(other.part.states[0]?.reading, other.counter, lane.scope);
-    return lane.scope !== '' && isServingScope(other, lane.scope) && value >= (otherBound ?? value);
+    const otherBound = findPruningBound(other.part.states[0]?.reading, other.counter, scoped.scope);
+    return scoped.scope !== '' && isServingScope(other, scoped.scope) && value >= (otherBound ?? value);
   });
-  return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: lane.unit };
+  return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: scoped.unit };
 }
 
 /** Checks pruning for a state without a position, whose capture time is an upper bound for its newest event. */
@@ -243,23 +252,27 @@ interface Follower extends Side {
 /** Reports a reader that may still hold events undone by a restore of its source, as it was not rolled back too. */
 function findMissedRestore(
   reader: Follower,
-  mine: State,
-  theirs: State,
+  readerState: State,
+  sourceState: State,
   sourceTimeline: Timeline,
 ): StateConflict | undefined {
-  if (mine.choice.kind === 'stay' && theirs.choice.kind === 'stay') return undefined;
+  if (readerState.choice.kind === 'stay' && sourceState.choice.kind === 'stay') return undefined;
   const { part, timeline } = reader;
   const laterRestores = (part.restored ?? []).flatMap(({ at }) =>
-    at > mine.at ? timeline.listRestores(at).slice(0, 1) : [],
+    at > readerState.at ? timeline.listRestores(at).slice(0, 1) : [],
   );
   let isUnconfirmed = false;
-  for (const turn of sourceTimeline.listRestores(theirs.at).filter(({ at }) => at <= (mine.until ?? mine.at))) {
-    const followsRestore = (own: BranchStart) => own.at > turn.from.at && own.from.at <= turn.from.at;
-    const followed = timeline.listRestores(mine.at).filter(followsRestore);
+  for (const sourceRestore of sourceTimeline
+    .listRestores(sourceState.at)
+    .filter(({ at }) => at <= (readerState.until ?? readerState.at))) {
+    const followsRestore = (readerRestore: BranchStart) =>
+      readerRestore.at > sourceRestore.from.at && readerRestore.from.at <= sourceRestore.from.at;
+    const followed = timeline.listRestores(readerState.at).filter(followsRestore);
     const isCompared = (at: number) =>
-      sourceTimeline.listRestores(at).includes(turn) && timeline.findDivergence(mine.at, at) === undefined;
-    if (followed.some(({ at }) => at >= turn.at) || part.fitted?.some(isCompared) === true) continue;
-    if (isOutsideUndoneRange(reader, mine, turn)) continue;
+      sourceTimeline.listRestores(at).includes(sourceRestore) &&
+      timeline.findDivergence(readerState.at, at) === undefined;
+    if (followed.some(({ at }) => at >= sourceRestore.at) || part.fitted?.some(isCompared) === true) continue;
+    if (isOutsideUndoneRange(reader, readerState, sourceRestore)) continue;
     if (laterRestores.some(followsRestore)) return { kind: 'undone' };
     // The restores of one plan can be applied in any order.
     if (followed.length === 0) isUnconfirmed = true;
@@ -283,24 +296,26 @@ const EVENT_EARLY_MS = 60_000;
  * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
 function hasUndoneEvent(
-  lane: Lane,
+  scoped: ScopePositions,
   value: bigint,
-  [mine, theirs]: readonly [State, State],
+  [readerState, sourceState]: readonly [State, State],
   history: SourceHistory,
 ): boolean {
-  if (lane.unit !== 'microseconds') return false;
-  const made = Math.min(Number(value) / 1000, mine.at);
-  const left = history.timeline.findBranchExit(made, theirs.at);
-  if (left === undefined) return false;
-  const common = findBranchPosition(left, lane, history);
+  if (scoped.unit !== 'microseconds') return false;
+  const eventTime = Math.min(Number(value) / 1000, readerState.at);
+  const branchExit = history.timeline.findBranchExit(eventTime, sourceState.at);
+  if (branchExit === undefined) return false;
+  const common = findBranchPosition(branchExit, scoped, history);
   // Much earlier timestamps cannot come from our clocks, so they are no evidence.
-  return common === undefined ? made > left.at : value > common && made > left.at - EVENT_EARLY_MS;
+  return common === undefined
+    ? eventTime > branchExit.at
+    : value > common && eventTime > branchExit.at - EVENT_EARLY_MS;
 }
 
 /** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
 function findBranchPosition(
   { set, position }: Branch,
-  { upper, scope }: Lane,
+  { upper, scope }: ScopePositions,
   { states, counter }: SourceHistory,
 ): bigint | undefined {
   if (set !== undefined) return upper[findSetIndex(states, set)];
@@ -324,7 +339,7 @@ function findTimeConflict(lower: State, upper: State, timeline: Timeline): State
   return timeline.findDivergence(at, upper.at) === undefined ? undefined : { kind: 'undone' };
 }
 
-const buildSharedLanes = (lower: Side, upper: Side): Lane[] =>
+const buildSharedScopePositions = (lower: Side, upper: Side): ScopePositions[] =>
   [...lower.positions].flatMap(([scope, { unit, values }]) => {
     const other = upper.positions.get(scope);
     if (other === undefined || other.unit !== unit) return [];
@@ -335,7 +350,7 @@ const buildSharedLanes = (lower: Side, upper: Side): Lane[] =>
  * Builds lanes for post-upgrade scopes that the upper part has in none of its states, because it is lost and was last
  * captured before the upgrade. A reader with events from after the upgrade conflicts with all these states.
  */
-function buildUpgradeLanes(lower: Side, upper: Side, { others, lineage }: Upgrades): Lane[] {
+function buildUpgradeScopePositions(lower: Side, upper: Side, { others, lineage }: Upgrades): ScopePositions[] {
   if (lineage === undefined || upper.part.states[0]?.choice.kind === 'stay') return [];
   const known = new Set([...upper.positions.keys()].map(lineage));
   return [...lower.positions].flatMap(([scope, { unit, values }]) => {
@@ -346,10 +361,11 @@ function buildUpgradeLanes(lower: Side, upper: Side, { others, lineage }: Upgrad
 }
 
 /** Whether the source had this scope earlier but not in the given state, which means that it was upgraded. */
-function hasLeftScope({ upper }: Lane, { states }: Part, above: number): boolean {
-  const at = states[above]?.at ?? 0;
+function hasLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: number): boolean {
+  const at = states[sourceIndex]?.at ?? 0;
   return (
-    upper[above] === undefined && upper.some((value, index) => value !== undefined && (states[index]?.at ?? at) < at)
+    upper[sourceIndex] === undefined &&
+    upper.some((value, index) => value !== undefined && (states[index]?.at ?? at) < at)
   );
 }
 
@@ -376,7 +392,7 @@ function groupPositionsByScope(
 }
 
 /** Finds positions that decreased within one branch of the timeline, where they should only grow. */
-function findPositionDrops(part: Part, values: Positions): Lane['drops'] {
+function findPositionDrops(part: Part, values: Positions): ScopePositions['drops'] {
   const timeline = buildPartTimeline(part);
   const seen = part.states
     .flatMap(({ at }, index) => {

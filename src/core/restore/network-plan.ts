@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { ComponentName, Instant, NetworkName, NodeName } from '../names.ts';
 import { OutsideMembers } from '../sets/outside-members.ts';
 import type { Invariant } from '../sets/positions.ts';
-import { areCompared, type Part } from './fit.ts';
+import { isPairCoveredByInvariant, type Part } from './fit.ts';
 import { LeftOut } from './left-out.ts';
 import { Command } from './plan.ts';
 
@@ -89,7 +89,9 @@ export const listReaderSourcePairs = (
       .filter(({ role }) => role === invariant.lower.role)
       .flatMap((reader) =>
         parts
-          .filter((source) => source.role === invariant.upper.role && areCompared(invariant, reader, source))
+          .filter(
+            (source) => source.role === invariant.upper.role && isPairCoveredByInvariant(invariant, reader, source),
+          )
           .map((source) => [reader.id, source.id] as const),
       ),
   );
@@ -101,9 +103,9 @@ export function includeReaders(
   lost: ReadonlySet<string>,
 ): ReadonlySet<string> {
   const pairs = listReaderSourcePairs(parts, invariants);
-  const moving = new Set(lost);
-  for (const each of moving) for (const [reader, source] of pairs) if (source === each) moving.add(reader);
-  return moving;
+  const rolledBack = new Set(lost);
+  for (const each of rolledBack) for (const [reader, source] of pairs) if (source === each) rolledBack.add(reader);
+  return rolledBack;
 }
 
 /**
@@ -116,10 +118,10 @@ export function listAffectedParts(
   lost: ReadonlySet<string>,
 ): string[] {
   const pairs = listReaderSourcePairs(parts, invariants);
-  const moving = includeReaders(parts, invariants, lost);
-  const counting = new Set(moving);
-  for (const [reader, source] of pairs) if (moving.has(reader)) counting.add(source);
+  const rolledBack = includeReaders(parts, invariants, lost);
+  const affected = new Set(rolledBack);
+  for (const [reader, source] of pairs) if (rolledBack.has(reader)) affected.add(source);
   const getReaderDepth = (id: string): number =>
     Math.max(0, ...pairs.filter(([, source]) => source === id).map(([reader]) => getReaderDepth(reader) + 1));
-  return [...counting].toSorted((a, b) => getReaderDepth(a) - getReaderDepth(b));
+  return [...affected].toSorted((a, b) => getReaderDepth(a) - getReaderDepth(b));
 }

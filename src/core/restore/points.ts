@@ -41,10 +41,10 @@ export interface Logged {
 }
 
 /** The usual delay before RDS has archived a transaction log. */
-export const LOG_BEHIND_SECONDS = 300;
+export const RDS_LOG_LAG_SECONDS = 300;
 
 /** A source is restored to this many seconds after its reader, to cover the time until a commit is visible. */
-export const APART_SECONDS = 60;
+export const SOURCE_MARGIN_SECONDS = 60;
 
 export const LogMissing = defineError('LogMissing', 'usage', (component: string, why: string) => [
   `${component} cannot be restored to a point in time: ${why}`,
@@ -62,11 +62,12 @@ export const ClockOff = defineError('ClockOff', 'refused', (by: string) => [
 const MAX_CLOCK_SKEW_MS = 30_000;
 
 /** Throws `ClockOff` if the times of this machine and of RDS cannot be compared. */
-export function assertClockMatchesRds(now: number, { now: there }: LogWindow): void {
-  const off = Math.abs(now - there);
-  if (off <= MAX_CLOCK_SKEW_MS) return;
-  const by = off < 120_000 ? `${formatCount(Math.round(off / 1000), 'second')}` : `${Math.round(off / 60_000)} minutes`;
-  throw new ClockOff(`${by} ${now < there ? 'behind' : 'ahead of'}`);
+export function assertClockMatchesRds(now: number, { now: rdsNow }: LogWindow): void {
+  const skewMs = Math.abs(now - rdsNow);
+  if (skewMs <= MAX_CLOCK_SKEW_MS) return;
+  const by =
+    skewMs < 120_000 ? `${formatCount(Math.round(skewMs / 1000), 'second')}` : `${Math.round(skewMs / 60_000)} minutes`;
+  throw new ClockOff(`${by} ${now < rdsNow ? 'behind' : 'ahead of'}`);
 }
 
 /** Bounds for how many milliseconds another clock is ahead of ours. Latency prevents an exact value. */
@@ -77,7 +78,7 @@ export interface ClockRange {
 
 export const ClocksApart = defineError('ClocksApart', 'refused', (source: string, reader: string, seconds: number) => [
   `the clock of ${source} is ${formatCount(seconds, 'second')} ahead of that of ${reader}: restored to the same time, it would be behind`,
-  `Correct the clocks. Their logs so far still differ: plan with --apart ${seconds + APART_SECONDS}.`,
+  `Correct the clocks. Their logs so far still differ: plan with --apart ${seconds + SOURCE_MARGIN_SECONDS}.`,
 ]);
 
 /** Throws `ClocksApart` if clock skew would restore a source to an older state than its reader. */
@@ -132,7 +133,7 @@ export function chooseRestorePoints<L extends Omit<Logged, 'role'>>(
       // RDS takes whole seconds, and only times before the end of the log.
       to: Math.ceil((to - getDelay(each)) / 1000) * 1000 - 1000,
     }));
-  const common = logged.map(listTimes).reduce(intersect, [{ from: -Infinity, to: Infinity }]);
+  const common = logged.map(listTimes).reduce(intersectRanges, [{ from: -Infinity, to: Infinity }]);
   const time = at === 'latest' ? Math.max(...common.map(({ to }) => to)) : at;
   const hasTime = (ranges: readonly Range[]): boolean => ranges.some(({ from, to }) => from <= time && time <= to);
   if (!hasTime(common)) {
@@ -152,7 +153,7 @@ export function chooseRestorePoints<L extends Omit<Logged, 'role'>>(
 
 type Range = Pick<LogWindow, 'from' | 'to'>;
 
-const intersect = (some: readonly Range[], others: readonly Range[]): Range[] =>
+const intersectRanges = (some: readonly Range[], others: readonly Range[]): Range[] =>
   some
     .flatMap((a) => others.map((b) => ({ from: Math.max(a.from, b.from), to: Math.min(a.to, b.to) })))
     .filter(({ from, to }) => from <= to);

@@ -1,5 +1,5 @@
 import { type Invariant, toKnownReading } from '../sets/positions.ts';
-import { areCompared, type Part, type State } from './fit.ts';
+import { isPairCoveredByInvariant, type Part, type State } from './fit.ts';
 
 /** Warn at this fraction of the age limit. With a limit of 30 days, that leaves 6 days to make a new set. */
 const WARNING_FRACTION = 0.8;
@@ -36,7 +36,8 @@ export function getAgeWarning({ state, days, limitDays }: SetAge): string | unde
 }
 
 /** Why a plan accepts a set for which `isAgeless` holds. */
-export const AGELESS = 'the age limit does not apply: the sequencer goes back too, and its pruning is compared';
+export const AGE_EXEMPTION_REASON =
+  'the age limit does not apply: the sequencer goes back too, and its pruning is compared';
 
 /**
  * Whether a state is exempt from the age limit, which exists because a running source prunes old events. It is exempt
@@ -50,13 +51,15 @@ export function isAgeless(
   const { parts, laws, lost } = network;
   const reading = toKnownReading(state.reading);
   if (reading === undefined) return false;
-  const own = laws.filter(({ lower }) => lower.role === part.role);
-  if (own.length === 0) {
+  const readerInvariants = laws.filter(({ lower }) => lower.role === part.role);
+  if (readerInvariants.length === 0) {
     const isOnlySource = reading.members !== undefined && reading.peers === undefined;
     return lost.has(part.id) && isOnlySource && reading.servesFrom !== undefined;
   }
-  return own.every((invariant) => {
-    const sources = parts.filter((each) => each.role === invariant.upper.role && areCompared(invariant, part, each));
+  return readerInvariants.every((invariant) => {
+    const sources = parts.filter(
+      (each) => each.role === invariant.upper.role && isPairCoveredByInvariant(invariant, part, each),
+    );
     if (invariant.withinNode === true) {
       const isSameSet = ({ choice }: State) =>
         'set' in choice && 'set' in state.choice && choice.set === state.choice.set;

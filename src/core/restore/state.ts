@@ -87,14 +87,14 @@ export type TargetState = { readonly names: TargetNames } & (
  */
 export function getTargetState(
   planned: TargetNames,
-  mine: PlannedRestore,
+  restore: PlannedRestore,
   databases: readonly ListedDatabase[],
   used: ReadonlySet<string> = new Set(),
 ): TargetState {
   const found = new Map(databases.map((each) => [each.name, each]));
   const findOwnMark = (name: string) => {
     const mark = parseRestoreMark(found.get(name)?.comment);
-    return mark !== undefined && isMarkFromPlan(mark, mine) ? mark : undefined;
+    return mark !== undefined && isMarkFromPlan(mark, restore) ? mark : undefined;
   };
   const stagingNames = listNumberedNames(planned.beside);
   const keptNames = listNumberedNames(planned.keptAs);
@@ -133,17 +133,17 @@ const createStopState = (names: TargetNames, taken: string): TargetState => ({
   why: `so are the ${MAX_NUMBERED_NAMES - 1} names after it`,
 });
 
-function classifyStagingName(there: ListedDatabase | undefined): 'free' | 'earlier' | 'unmarked' | undefined {
-  if (there === undefined) return 'free';
-  if (there.comment === null) return 'unmarked';
-  const state = parseRestoreMark(there.comment)?.state;
+function classifyStagingName(existing: ListedDatabase | undefined): 'free' | 'earlier' | 'unmarked' | undefined {
+  if (existing === undefined) return 'free';
+  if (existing.comment === null) return 'unmarked';
+  const state = parseRestoreMark(existing.comment)?.state;
   return state === 'restoring' || state === 'checked' ? 'earlier' : undefined;
 }
 
-export function isMarkFromPlan(mark: RestoreMark, mine: PlannedRestore): boolean {
-  if (mark.manifest !== mine.manifest || mark.artifact !== mine.artifact) return false;
-  if (mark.plan !== undefined) return mark.plan === mine.plan;
-  return mine.unnamedSince !== undefined && Date.parse(mark.at) >= Date.parse(mine.unnamedSince);
+export function isMarkFromPlan(mark: RestoreMark, restore: PlannedRestore): boolean {
+  if (mark.manifest !== restore.manifest || mark.artifact !== restore.artifact) return false;
+  if (mark.plan !== undefined) return mark.plan === restore.plan;
+  return restore.unnamedSince !== undefined && Date.parse(mark.at) >= Date.parse(restore.unnamedSince);
 }
 
 /** How many numbered names to try: more restores of one set than anybody would keep. */

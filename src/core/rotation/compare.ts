@@ -15,9 +15,9 @@ export function compareKeys(now: KeysByComponent, facts: Readonly<Record<string,
   const lacking: Omit<Holder, 'node'>[] = [];
   const unread: string[] = [];
   for (const [component, { keys }] of now) {
-    const held = getSetKeyFingerprints(facts, component);
-    if (held === undefined) unread.push(component);
-    else lacking.push(...keys.filter((key) => !held.includes(key)).map((key) => ({ component, key })));
+    const fingerprintsInSet = getSetKeyFingerprints(facts, component);
+    if (fingerprintsInSet === undefined) unread.push(component);
+    else lacking.push(...keys.filter((key) => !fingerprintsInSet.includes(key)).map((key) => ({ component, key })));
   }
   return { lacking, unread };
 }

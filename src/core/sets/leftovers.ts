@@ -22,9 +22,9 @@ export const SWEEP_GRACE_HOURS = 24;
 /** Decides which folders of runs that never became a set can be removed. When in doubt, a folder is kept. */
 export const classifyLeftoverRuns = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
   runs.map((run) => {
-    const staysBecause = findKeepReason(run, now);
-    const reason = staysBecause ?? `no set cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
-    return { run, sweep: staysBecause === undefined, reason };
+    const keepReason = findKeepReason(run, now);
+    const reason = keepReason ?? `no set cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
+    return { run, sweep: keepReason === undefined, reason };
   });
 
 function findKeepReason({ cited, lease, fence }: RunFolder, now: Date): string | undefined {

@@ -29,15 +29,19 @@ export interface ReadPart {
 export function findOutsideMembers(parts: readonly ReadPart[], invariants: readonly Invariant[]): OutsideMembers[] {
   const identities = new Set(parts.flatMap(listIdentities));
   return parts.flatMap((source) => {
-    const own = invariants.filter(({ upper, withinNode }) => withinNode !== true && upper.role === source.role);
-    if (source.backTo === undefined || own.length === 0) return [];
-    const readers = parts.filter((part) => own.some((invariant) => isCompared(part, invariant)));
+    const sourceInvariants = invariants.filter(
+      ({ upper, withinNode }) => withinNode !== true && upper.role === source.role,
+    );
+    if (source.backTo === undefined || sourceInvariants.length === 0) return [];
+    const readers = parts.filter((part) => sourceInvariants.some((invariant) => isCompared(part, invariant)));
     const compared = new Set(readers.flatMap(listIdentities));
     const readings = listKnownReadings(source);
     const members = new Set(readings.flatMap((each) => each.members ?? []));
     const peers = new Set(readings.flatMap((each) => each.peers ?? []));
     const counters = toKnownReading(source.backTo.reading)?.counters ?? [];
-    const position = counters.find(({ name, unit }) => name === own[0]?.upper.counter && unit === 'microseconds');
+    const position = counters.find(
+      ({ name, unit }) => name === sourceInvariants[0]?.upper.counter && unit === 'microseconds',
+    );
     return {
       source: source.id,
       upTo: (position && formatIsoMicroseconds(BigInt(position.value))) ?? new Date(source.backTo.at).toISOString(),
@@ -64,12 +68,14 @@ function isCompared(part: ReadPart, { lower }: Invariant): boolean {
 
 /** Describes what the operator must ensure before the restored source starts. */
 export function describeOutsideMembers({ source, upTo, members, peers, unnamed }: OutsideMembers): string[] {
-  const duty = `must be stopped before ${source} starts, and their operators must restore them to ${upTo} or earlier if they have a later event`;
+  const instruction = `must be stopped before ${source} starts, and their operators must restore them to ${upTo} or earlier if they have a later event`;
   const lines = [];
   if (members === null)
-    lines.push(`All members of ${source} that are not in the config ${duty}. Its table sequencer_members lists them.`);
+    lines.push(
+      `All members of ${source} that are not in the config ${instruction}. Its table sequencer_members lists them.`,
+    );
   else if (members.length > 0)
-    lines.push(`These members of ${source} are not compared. They ${duty}: ${members.join(', ')}.`);
+    lines.push(`These members of ${source} are not compared. They ${instruction}: ${members.join(', ')}.`);
   if (members !== null && members.length > 0 && unnamed.length > 0) {
     lines.push(`The identity of ${unnamed.join(', ')} is not known, so the list may have it too.`);
   }

@@ -67,16 +67,16 @@ const serializeCanonical = (value: unknown): string => new TextDecoder().decode(
  * Whether a new reading matches the recorded one. It still matches if another version of this software reads a counter
  * from another table, or reads an optional field that the recorded reading does not have.
  */
-export function areReadingsConsistent(attested: Reading, now: Reading): boolean {
-  if (attested.status !== 'known' || now.status !== 'known') return isSameJson(attested, now);
+export function areReadingsConsistent(recorded: Reading, now: Reading): boolean {
+  if (recorded.status !== 'known' || now.status !== 'known') return isSameJson(recorded, now);
   return (
-    attested.role === now.role &&
-    attested.identity === now.identity &&
+    recorded.role === now.role &&
+    recorded.identity === now.identity &&
     OPTIONAL_FIELDS.every(
-      (field) => attested[field] === undefined || isSameJson(attested[field], now[field] ?? null),
+      (field) => recorded[field] === undefined || isSameJson(recorded[field], now[field] ?? null),
     ) &&
-    attested.counters.length === now.counters.length &&
-    attested.counters.every((one, at) => {
+    recorded.counters.length === now.counters.length &&
+    recorded.counters.every((one, at) => {
       const other = now.counters[at];
       const isReadElsewhere = one.name === other?.name && one.scope === other.scope && one.source !== other.source;
       return isReadElsewhere || isSameJson(one, other);
@@ -228,8 +228,8 @@ const isForeignPair = ([reader, source]: readonly [ComponentReading, ComponentRe
 function omitForeignPairs(invariant: Invariant, readings: readonly ComponentReading[]): Invariant {
   const all = listComparedPairs(invariant, readings);
   if (!all.some(isForeignPair)) return invariant;
-  const own = all.filter((pair) => !isForeignPair(pair));
-  return { ...invariant, between: own.map(([reader, source]) => [reader.component, source.component] as const) };
+  const comparable = all.filter((pair) => !isForeignPair(pair));
+  return { ...invariant, between: comparable.map(([reader, source]) => [reader.component, source.component] as const) };
 }
 
 /** Reports each reader whose database names a source that is none of the components it is compared with. */

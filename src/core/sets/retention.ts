@@ -53,9 +53,9 @@ export function decideRetention<S extends RetainableSet>(
   const reasons = new Map(newestFirst.map((set) => [set, [] as string[]]));
   const keep = (set: S, reason: string) => reasons.get(set)?.push(reason);
 
-  keepByPolicy(newestFirst, policy, keep);
-  keepByState(newestFirst, now, guards, keep);
-  keepByGap(newestFirst, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, keep);
+  markSetsKeptByPolicy(newestFirst, policy, keep);
+  markProtectedSets(newestFirst, now, guards, keep);
+  markSetsThatCloseGaps(newestFirst, (set) => reasons.get(set)?.length !== 0, guards.maxGapHours, keep);
   return newestFirst.map((set) => {
     const why = reasons.get(set) ?? [];
     return { set, keep: why.length > 0, reasons: why.length > 0 ? why : ['no rule keeps it'] };
@@ -64,7 +64,7 @@ export function decideRetention<S extends RetainableSet>(
 
 type Keep<S> = (set: S, reason: string) => void;
 
-function keepByPolicy<S extends RetainableSet>(
+function markSetsKeptByPolicy<S extends RetainableSet>(
   newestFirst: readonly S[],
   policy: RetentionPolicy,
   keep: Keep<S>,
@@ -94,7 +94,7 @@ function pickBestPerPeriod<S extends RetainableSet>(
   return [...best];
 }
 
-function keepByState<S extends RetainableSet>(
+function markProtectedSets<S extends RetainableSet>(
   newestFirst: readonly S[],
   now: Date,
   { inUse }: RetentionGuards,
@@ -121,7 +121,7 @@ const hasIdentities = ({ identities }: RetainableSet): boolean => identities ===
 const HOUR_MS = 3_600_000;
 
 /** If two kept sets are too far apart, keeps as few sets between them as possible to make the gaps short enough. */
-function keepByGap<S extends RetainableSet>(
+function markSetsThatCloseGaps<S extends RetainableSet>(
   newestFirst: readonly S[],
   isKept: (set: S) => boolean,
   maxGapHours: number | undefined,

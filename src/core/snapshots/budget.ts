@@ -128,19 +128,19 @@ export const computeSnapshotBudgets = (
   limits: SnapshotLimits = LIMITS,
 ): SnapshotBudget[] =>
   KINDS.filter((kind) => nodes.some((node) => node[kind] > 0)).map((kind) => {
-    const most = countMaxSnapshots(nodes, keep, kind);
+    const peak = countMaxSnapshots(nodes, keep, kind);
     const limit = limits[kind];
-    const found = { kind, most: Number.isFinite(most) ? most : null, limit };
-    if (most <= limit) return found;
+    const found = { kind, most: Number.isFinite(peak) ? peak : null, limit };
+    if (peak <= limit) return found;
     let day = 1;
     while (countSnapshotsAfterDays(day, nodes, keep, kind) <= limit) day += 1;
     return { ...found, failsOnDay: day };
   });
 
-export const describeSnapshotBudget = ({ kind, most, limit }: SnapshotBudget): string =>
-  most === null
+export const describeSnapshotBudget = ({ kind, most: peak, limit }: SnapshotBudget): string =>
+  peak === null
     ? `an unlimited number of manual snapshots of ${kind}s, and the quota is ${limit}`
-    : `at most ${most} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
+    : `at most ${peak} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
 /** Formats a retention policy as in the config, such as `keepLast: 6, daily: 7`. */
 export const formatRetention = (keep: Keep): string =>
@@ -150,14 +150,14 @@ export const formatRetention = (keep: Keep): string =>
 
 /** The warning for a budget that is exceeded, and what to change. */
 export function describeBudgetOverrun(
-  { kind, most, limit, failsOnDay }: SnapshotBudget,
+  { kind, most: peak, limit, failsOnDay }: SnapshotBudget,
   nodes: readonly SnapshotNode[],
 ) {
   const fitting = chooseDefaultRetention(nodes);
   const fits = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
-  const higher = most === null ? 'a higher quota' : `a quota of ${most}`;
+  const higher = peak === null ? 'a higher quota' : `a quota of ${peak}`;
   return {
-    text: `from day ${failsOnDay} on every run fails: the sets need ${most ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
+    text: `from day ${failsOnDay} on every run fails: the sets need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
     remedy: fits
       ? `Write \`retention: { ${formatRetention(fitting)} }\`, or ask Service Quotas for ${higher}.`
       : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer sets.`,

@@ -84,19 +84,19 @@ const UNUSABLE = [
 /**
  * Throws `DatabaseBusy`, `SourceUnusable` or `UnknownStatus` unless a database with this status can be captured now.
  */
-export function assertReady(source: string, status: string): void {
+export function assertReadyForSnapshot(source: string, status: string): void {
   if (READY.includes(status)) return;
   if (BUSY.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
   throw new SourceUnusable(`${source} cannot be captured: it is ${status}`, REMEDIES[status] ?? 'Check it in RDS.');
 }
 
-const KEY = 'Enable its KMS key, and allow RDS to use the key.';
+const KMS_KEY_REMEDY = 'Enable its KMS key, and allow RDS to use the key.';
 const REMEDIES: Readonly<Record<string, string>> = {
   stopped: 'Start it. A stopped database is missing everything that its node has done since.',
   deleting: 'Name the database that the node uses now.',
-  'inaccessible-encryption-credentials': KEY,
-  'inaccessible-encryption-credentials-recoverable': KEY,
+  'inaccessible-encryption-credentials': KMS_KEY_REMEDY,
+  'inaccessible-encryption-credentials-recoverable': KMS_KEY_REMEDY,
 };
 
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];

@@ -85,7 +85,7 @@ export async function runBackup(
     vault,
     clock,
     signer,
-    holderGone: isHolderDead,
+    isHolderGone: isHolderDead,
     lookupProtocol: getProtocol,
     ...overrides,
     captures: createLocalCaptures(captures, onCapture),

@@ -4,7 +4,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
-import { type FoundEnd, findEnd, RECONNECT } from '../../vault/chain/find-end.ts';
+import { type FoundEnd, findExportEnd, RECONNECT_REMEDY } from '../../vault/chain/find-end.ts';
 import { describeOutvoted } from '../backup/chain/run-warnings.ts';
 import { openConfiguredChain, openConfiguredChainNodes } from '../backup/chain/source.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, warn } from './check.ts';
@@ -51,7 +51,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<Findin
   let found: FoundEnd | undefined;
   await add(async () => {
     const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
-    found = await findEnd(vault, name, source, signal);
+    found = await findExportEnd(vault, name, source, signal);
     return evaluateAgreedEnd(name, found, height);
   });
   await add(async () => [await checkOldestBlock(name, monitor, (found?.base?.number ?? -1) + 1, height, signal)]);
@@ -93,10 +93,10 @@ function evaluateAgreedEnd(
     isHeldBack
       ? warn(
           `${text}, but the ${backlog.newest === monitorHead ? 'monitor' : 'network'} is at ${backlog.newest}: ${backlog.causes.join('; ')}`,
-          RECONNECT,
+          RECONNECT_REMEDY,
         )
       : ok(text),
-    ...describeOutvoted(evidence).map((each) => warn(`${name}: ${each}`, RECONNECT)),
+    ...describeOutvoted(evidence).map((each) => warn(`${name}: ${each}`, RECONNECT_REMEDY)),
   ];
   if (replaced === undefined) return findings;
   const what = describeReplacement({ ...replaced, set: formatSetId(name, after) });

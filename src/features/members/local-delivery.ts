@@ -5,7 +5,7 @@ import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { recheckMissingDisk } from '../../vault/members/check.ts';
 import { type DeliverOptions, type DeliverPorts, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
-import { isDamage } from '../../vault/members/deliverables.ts';
+import { isDamageError } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
@@ -36,9 +36,9 @@ export async function deliverLocally(
   const selected = (await listLocalMembers(registry, members)).filter(takes);
   const ports = { ...registry, signer, signal, onObject: createProgressReporter(report), ...callbacks };
   const { ends, failures } = await deliverAll(ports, selected, { now });
-  const others = failures.filter((error) => !isDamage(error));
+  const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
-  return { ends, unreadable, damages: failures.filter(isDamage) };
+  return { ends, unreadable, damages: failures.filter(isDamageError) };
 }
 
 /** Resumes members whose missing disk is back. A failed check changes nothing, and does not stop the others. */

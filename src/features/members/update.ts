@@ -1,5 +1,5 @@
 import { isChainNode } from '../../config/order.ts';
-import { isDeliveryDue, type Member, type MemberAction, SUSPENDED_BY_HAND } from '../../core/members/members.ts';
+import { isDeliveryDue, MANUAL_SUSPENSION_FAULT, type Member, type MemberAction } from '../../core/members/members.ts';
 import { listKnownChains } from '../../vault/manifests.ts';
 import { updateMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
@@ -57,7 +57,7 @@ export async function suspendMember(ctx: Context, request: SuspendMemberRequest)
   const registry = await openRegistry(ctx);
   const member = await requireMember(registry, request.member);
   const fault = {
-    name: SUSPENDED_BY_HAND,
+    name: MANUAL_SUSPENSION_FAULT,
     message: request.reason ?? `suspended by ${registry.by}`,
     remedy: `\`ledgerhold members resume ${member.member}\` continues with the missing files.`,
   };

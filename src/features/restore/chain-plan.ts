@@ -82,11 +82,11 @@ export async function planChainRestore(
   const described = describeHistory(history, vault, ctx.clock.now());
   const importGenesis = changed ?? settings.genesis;
   const networkGenesis = changed === undefined ? undefined : settings.genesis;
-  const places = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
+  const paths = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
   const manual = {
     client,
     needsTessera,
-    places,
+    paths,
     networkGenesis,
     work: `${datadir}-work`,
     getObjectLocation: createObjectLocator(vault.url),
@@ -115,7 +115,7 @@ export async function planChainRestore(
     after: [...CLIENT_COMMANDS[client].after],
     survivors,
     conflicts: [...nodes.conflicts, ...copies.conflicts],
-    start: listStartSteps({ client, needsTessera, places, genesis, head: described.head.number, survivors }),
+    start: listStartSteps({ client, needsTessera, paths: paths, genesis, head: described.head.number, survivors }),
   };
   await writePlan(ctx.resolvePath(file), plan);
   return {

@@ -8,8 +8,8 @@ import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { findMembers, listFollowUps, listWaits } from './plan/failover/duties.ts';
-import { hasStandby, type Moved, readStandbys, readSurvivor, type Survivor } from './plan/failover/successors.ts';
+import { findMembers, listFollowUps, listWaits } from './plan/failover/follow-ups.ts';
+import { hasStandby, readStandbys, readSurvivor, type StandbyMove, type Survivor } from './plan/failover/successors.ts';
 import { type ConfiguredPart, listConfiguredParts, listInvariants, resolvePartIds } from './plan/parts.ts';
 import { writePlan } from './plan-file.ts';
 
@@ -88,7 +88,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   return { status, plan, assessment, file, partial, check, repair };
 }
 
-function toMove({ id, from, to, gone, reading, standby }: Moved): FailoverPlan['moves'][number] {
+function toMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {
   const { hasUntil, isPrimary } = standby;
   if (hasUntil === undefined) return { id, from, to, gone, reading };
   // A standby that is already promoted may have advanced since.
@@ -119,7 +119,7 @@ function selectLostParts(parts: readonly ConfiguredPart[], names: readonly strin
 }
 
 /** Lists one promotion for each server, and the settings that must change afterwards. */
-function listPromotions(moved: readonly Moved[]): Command[] {
+function listPromotions(moved: readonly StandbyMove[]): Command[] {
   const servers = [...Map.groupBy(moved, ({ standby }) => standby.server).values()];
   return servers.flatMap((databases): Command[] => {
     const [first] = databases;
@@ -140,7 +140,7 @@ function listPromotions(moved: readonly Moved[]): Command[] {
 }
 
 /** Formats a `psql` command without the password, which `psql` prompts for. */
-function formatPsqlCommand({ source, superuser }: Moved, ...commands: readonly string[]): string {
+function formatPsqlCommand({ source, superuser }: StandbyMove, ...commands: readonly string[]): string {
   const { host, port, database, via } = parseConnection(source);
   const argv = [
     ...via,

@@ -41,7 +41,7 @@ export function createLedgerCommandPorts(
     options,
     person: describeActor(ctx),
     formatCommand: (args) => ctx.formatCommand([args]),
-    newestSet: () => readNewestManifest(vault, node.name),
+    findNewestSet: () => readNewestManifest(vault, node.name),
     openComponent: async (component) => {
       const { set, bytes } = await openComponent(ctx, source, component);
       return { set: set.manifest.value, bytes };
@@ -56,7 +56,7 @@ export function createLedgerCommandPorts(
       yield* readDatabaseRows(database, tables, { environment: ctx.childEnv });
     },
     readUserFile: (path, maxBytes) => readBoundedFile(ctx.resolvePath(path), maxBytes),
-    newFile: async (path) => {
+    resolveNewFilePath: async (path) => {
       const file = ctx.resolvePath(path);
       await assertPathFree(file);
       return file;

@@ -10,7 +10,7 @@ import { isDiskFull, withReserve } from '../../local/reserve.ts';
 import { isInHistory } from '../../vault/chain/newest-history.ts';
 import { recordRefusal } from '../../vault/leases.ts';
 import { SETS } from '../../vault/manifest-log.ts';
-import { isSealed, readNewestSetSize } from '../../vault/sets/newest.ts';
+import { hasSetForSlot, readNewestSetSize } from '../../vault/sets/newest.ts';
 import { createChainProgress } from '../backup/chain/backup.ts';
 import { runChain } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
@@ -32,10 +32,10 @@ export async function createSlotSteps(ctx: ServeContext): Promise<SlotSteps> {
   return {
     isSealed: async (node, slot) => {
       const chain = findChain(node);
-      if (chain === undefined) return isSealed(ctx.vault, node, slot);
+      if (chain === undefined) return hasSetForSlot(ctx.vault, node, slot);
       const payloads = getPayloadNode(chain);
       if (!(await isInHistory(ctx.vault, node, slot))) return false;
-      return payloads === undefined || isSealed(ctx.vault, payloads.name, slot);
+      return payloads === undefined || hasSetForSlot(ctx.vault, payloads.name, slot);
     },
     backup: (name, slot, signal) => {
       const chain = findChain(name);
@@ -154,7 +154,7 @@ async function recordDiskFull(
   run: { readonly node: string; readonly slot: string },
   { name, message, remedy }: DiskTooFull,
 ): Promise<void> {
-  const ports = { vault: withReserve(ctx.vault, folder), clock: ctx.clock, holderGone: isHolderDead };
+  const ports = { vault: withReserve(ctx.vault, folder), clock: ctx.clock, isHolderGone: isHolderDead };
   await recordRefusal(ports, SETS, createHolderId(), run, { name, message, remedy }).catch((error: unknown) => {
     if (!isDiskFull(error)) throw error;
     logProgress(ctx, `${run.node}: the vault has no room to record why slot ${run.slot} failed`);

@@ -32,7 +32,7 @@ type FirstAccountResources = RetainedSecrets & Partial<Pick<RetainedResources, '
 
 /** Writes the secrets and vaults that outlived their stacks into the config, so that `cdk deploy` reuses them. */
 export async function adoptRetainedResources(ctx: Context): Promise<AdoptedResources> {
-  const { config, configText: text } = ctx;
+  const { config, configText } = ctx;
   const { aws } = config;
   if (aws === undefined) {
     throw new NothingRetained(`${ctx.configFile} has no \`aws\``, 'Write it as it was for the earlier deployment.');
@@ -43,11 +43,11 @@ export async function adoptRetainedResources(ctx: Context): Promise<AdoptedResou
   // A retained vault comes with all of its keys, so earlier entries are dropped.
   const keys = first?.bucket === undefined ? { ...before?.keys, ...first?.keys } : first.keys;
   const retained = { ...before, ...first, keys, ...(second && { second }) };
-  const changed = withRetained(text, retained);
+  const changed = withRetained(configText, retained);
   const file = ctx.resolvePath(ctx.configFile);
-  if (changed !== text) await writeFile(file, changed);
+  if (changed !== configText) await writeFile(file, changed);
   const needsNewKeys = first?.bucket !== undefined && !('signing' in first.keys);
-  return { file, retained, isChanged: changed !== text, first, second, needsNewKeys };
+  return { file, retained, isChanged: changed !== configText, first, second, needsNewKeys };
 }
 
 /** Finds retained resources in the first account. While the first stack exists, it owns the vault and the keys. */

@@ -12,7 +12,7 @@ import {
   verifyNoRollbackOrFork,
 } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readSeen, updateSeen } from '../../local/seen-file.ts';
+import { readSeenFile, updateSeenFile } from '../../local/seen-file.ts';
 import { readOtherHistories } from '../../vault/chain/other-history.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
@@ -99,7 +99,7 @@ async function readSavedState(file: string): Promise<Seen | undefined> {
   if (folder?.isDirectory() !== true) {
     throw new UsageError(`${dirname(file)} is not a folder`, 'Name a file in an existing folder.');
   }
-  return readSeen(file);
+  return readSeenFile(file);
 }
 
 /** Saves only a verified state. If a concurrent run has saved a conflicting one, resolves to the differences. */
@@ -111,7 +111,7 @@ async function saveState(
   if (status !== 'proven' || network === undefined) return [];
   const now = buildSeenRecord(network, trails, toInstant(clock.now()));
   let conflicts: Finding[] = [];
-  await updateSeen(file, (current) => {
+  await updateSeenFile(file, (current) => {
     conflicts = current === undefined ? [] : verifyNoFork(current, network, trails);
     return conflicts.length > 0 ? undefined : mergeSeenRecords(current, now);
   });
@@ -154,7 +154,7 @@ async function readOtherCopy(
     const vault = await openVault(location, (path) => path);
     return { where: vault.url, ...(await readOtherHistories(vault, { network, trust, signal: ctx.signal })) };
   }
-  const seen = await readSeen(location.folder);
+  const seen = await readSeenFile(location.folder);
   if (seen !== undefined && network !== undefined && seen.network !== network) {
     const text = `${address} is about network ${seen.network}, but the vault belongs to ${network}`;
     throw new ForeignVault(text, 'Use a file of the same network.');

@@ -59,8 +59,8 @@ const findInputFile = (files: readonly InputFile[], file: string): InputFile | u
 
 /** Reads the blocks of a reported file again. */
 export async function* readBlocks(files: readonly InputFile[], file: string): AsyncGenerator<Uint8Array> {
-  const { name = file, pieces = [] } = findInputFile(files, file) ?? {};
-  const stored = concatStreams(pieces.map((path) => readStoredBytes(path, () => {})));
+  const { name = file, paths = [] } = findInputFile(files, file) ?? {};
+  const stored = concatStreams(paths.map((path) => readStoredBytes(path, () => {})));
   for await (const part of readFileParts(stored, name, await createKeccak256())) {
     if ('blocks' in part && part.name === file) return yield* part.blocks;
   }

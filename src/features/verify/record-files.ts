@@ -102,10 +102,10 @@ async function verifyStreamedFiles(
     const reader = createSealReader?.();
     // Rejects bytes after the compressed data, as the threads do. The reader that restores use ignores them.
     const blocks = decompressStream(vault.read(getFileKey(record)), record.file.compression);
-    const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.block)
+    const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFinding(record, error)]);
-    verified.push({ record, findings, seals: reader?.spans() ?? [] });
+    verified.push({ record, findings, seals: reader?.getSpans() ?? [] });
     ctx.report({ type: 'progress', message: `${record.file.name}: blocks verified` });
   }
   return verified;

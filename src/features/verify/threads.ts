@@ -51,10 +51,10 @@ export async function verifyFilesInThreads(
   const tasks = files.map((file): VerifyFileTask => {
     return typeof file === 'string'
       ? { file, ...options }
-      : { file: file.pieces[0] ?? file.name, given: file, ...options };
+      : { file: file.paths[0] ?? file.name, given: file, ...options };
   });
   for (const { file, given } of tasks) {
-    const opened = await Promise.all((given?.pieces ?? [file]).map(openDecompressed));
+    const opened = await Promise.all((given?.paths ?? [file]).map(openDecompressed));
     sizes.set(
       file,
       opened.reduce((sum, { size }) => sum + size, 0),

@@ -20,12 +20,12 @@ export async function* decompressBzip2(source: AsyncIterable<Uint8Array>): Async
   );
   try {
     for await (const chunk of bzip2.stdout) yield chunk as Buffer;
-    const { status, stderr: said } = await bzip2.ended;
+    const { status, stderr } = await bzip2.ended;
     const failed = await inputDone;
     if (failed !== undefined) throw failed;
-    if (status === EXIT_NOT_FOUND) throw new Bzip2Missing(said);
+    if (status === EXIT_NOT_FOUND) throw new Bzip2Missing(stderr);
     // On trailing bytes bzip2 only prints a warning, so any output on stderr counts as damage.
-    if (status !== 0 || said !== '') throw new CompressionDamaged(`bzip2: ${said.replaceAll(/\s+/g, ' ')}`);
+    if (status !== 0 || stderr !== '') throw new CompressionDamaged(`bzip2: ${stderr.replaceAll(/\s+/g, ' ')}`);
   } finally {
     await bzip2.stop();
   }

@@ -18,8 +18,8 @@ export async function unpackTar(
   const tar = startProgram({ argv: ['tar', '-xf', '-', '-C', folder], environment });
   try {
     const pipeError = await pipeline(archive, tar.stdin, { signal }).then(() => undefined, rethrowUnlessPipeClosed);
-    const { status, signal: killed, stderr: said } = await tar.ended;
-    if (status !== 0) throw new NotUnpacked(folder, said.trim() || `tar exited with ${killed ?? status}`);
+    const { status, signal: killed, stderr } = await tar.ended;
+    if (status !== 0) throw new NotUnpacked(folder, stderr.trim() || `tar exited with ${killed ?? status}`);
     if (pipeError !== undefined) throw pipeError;
   } finally {
     await tar.stop();

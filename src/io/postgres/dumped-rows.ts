@@ -8,7 +8,7 @@ import { type PostgresSource, parseConnection } from './connection.ts';
 import { assertNotConverted } from './dumps/converted.ts';
 import { decodeByteString, unescapeCopy } from './dumps/copy-text.ts';
 import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
-import { findDumpTool, serverVersion } from './dumps/tool.ts';
+import { findDumpTool, queryServerVersion } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
 import { createToolError } from './failures.ts';
 import { selectRestoreTools } from './start-restore.ts';
@@ -59,7 +59,7 @@ export async function* readDatabaseRows(
   options: ToolOptions,
 ): AsyncGenerator<DumpedRow, void> {
   const connection = parseConnection(source);
-  const tool = await findDumpTool(connection, await serverVersion(connection, options), options);
+  const tool = await findDumpTool(connection, await queryServerVersion(connection, options), options);
   const wanted = tables.map((table) => `--table=*.${table}`);
   const program = await startTool('pg_dump', tool.connection, ['--data-only', ...wanted], options);
   try {
@@ -134,8 +134,8 @@ async function* readArchiveRows(
       throw error;
     }
     await inputDone;
-    const { status, stderr: said } = await program.ended;
-    if (status !== 0) throw new DumpDamaged(said);
+    const { status, stderr } = await program.ended;
+    if (status !== 0) throw new DumpDamaged(stderr);
   } finally {
     await Promise.all([archive?.return(), program.stop()]);
   }

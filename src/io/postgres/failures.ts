@@ -142,8 +142,8 @@ export function classifyFailure(
 ): CaptureFailed {
   const message = redactPassword(stderr, connection);
   const { host, port, database, via } = connection;
-  const failure = FAILURES.find(({ codes, pattern: words, requiresPattern: inWords }) =>
-    code === '' ? words.test(message) : codes.test(code) && (inWords !== true || words.test(message)),
+  const failure = FAILURES.find(({ codes, pattern, requiresPattern }) =>
+    code === '' ? pattern.test(message) : codes.test(code) && (requiresPattern !== true || pattern.test(message)),
   );
   const where = `${database} on ${host === '' ? via.join(' ') : `${host}:${port}`}`;
   const { error: Named, remedy } = failure ?? { error: PostgresToolFailed, remedy: 'Correct what the message says.' };

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { LargeProgram, Program, ProgramEnd } from '../process/program.ts';
 import { startLargeProgram } from '../process/program.ts';
 import type { Connection } from './connection.ts';
-import { queryVersionViaCommand, serverVersion } from './dumps/tool.ts';
+import { queryServerVersion, queryVersionViaCommand } from './dumps/tool.ts';
 import {
   formatInstallRemedy,
   listToolFolders,
@@ -38,7 +38,7 @@ export async function startRestore(
   archive: ArchiveVersion,
   options: ToolOptions,
 ): Promise<Program> {
-  const server = parseMajorVersion(await serverVersion(connection, options));
+  const server = parseMajorVersion(await queryServerVersion(connection, options));
   if (connection.via.length > 0) {
     const remoteMajor = parseMajorVersion(await queryVersionViaCommand('pg_restore', connection, options));
     if (canReadArchive(remoteMajor, archive) && isCompatibleWithServer(remoteMajor, server))

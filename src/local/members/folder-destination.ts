@@ -14,7 +14,7 @@ import { getMemberPrefix } from '../../core/names.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey } from '../../vault/keys.ts';
-import { machineTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
+import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
 import { hasDiskFullCode, ignoreErrorCodes, translateDiskErrors } from '../disk-errors.ts';
 import { createHashingWriter } from '../folder-fill.ts';
 import { createFolderTree, type FolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
@@ -45,23 +45,25 @@ export function createFolderDestination(
   member: string,
   options: FolderOptions = {},
 ): Destination {
-  const { wasSound = false, timer = machineTimer, files } = options;
+  const { wasSound = false, timer = systemTimer, files } = options;
   return withIdleTimeout(createUntimedDestination(path, { network, member, wasSound }, files), {
     timer,
     stuck: getStuckCalls(path),
   });
 }
 
-interface Share {
+interface MemberFolderInfo {
   readonly network: string;
   readonly member: string;
   readonly wasSound: boolean;
 }
 
-function createUntimedDestination(path: string, share: Share, files: SealedFiles | undefined): Destination {
+function createUntimedDestination(path: string, info: MemberFolderInfo, files: SealedFiles | undefined): Destination {
   let known: Promise<void> | undefined;
-  const below = getMemberPrefix(share.network, share.member);
-  const tree = createFolderTree(`${path}/${below}`, () => assertSameFolder(path, below, known !== undefined));
+  const memberPrefix = getMemberPrefix(info.network, info.member);
+  const tree = createFolderTree(`${path}/${memberPrefix}`, () =>
+    assertSameFolder(path, memberPrefix, known !== undefined),
+  );
   const vault = createTreeVault(tree);
   const assertCanaryExists = async (): Promise<void> => {
     if ((await translateMemberErrors(vault.get(CANARY))) === undefined)
@@ -79,7 +81,7 @@ function createUntimedDestination(path: string, share: Share, files: SealedFiles
     url: vault.url,
     put: async (item, body, signal) => {
       await assertCanaryOnce();
-      return put({ tree, vault, files }, item, body, signal);
+      return putDeliverable({ tree, vault, files }, item, body, signal);
     },
     read: async (key) => {
       await assertCanaryOnce();
@@ -88,21 +90,25 @@ function createUntimedDestination(path: string, share: Share, files: SealedFiles
         : translateMemberStreamErrors(vault.read(key));
     },
     mayRead: async () => true,
-    check: () => check(path, tree, share),
+    check: () => checkMemberFolder(path, tree, info),
   };
 }
 
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
-async function assertSameFolder(path: string, below: string, wasThere: boolean): Promise<void> {
-  const root = resolve(path, below);
+async function assertSameFolder(path: string, memberPrefix: string, existedBefore: boolean): Promise<void> {
+  const root = resolve(path, memberPrefix);
   const real = await translateDiskErrors(path, resolveRealPath(path));
-  const leads = await translateDiskErrors(path, resolveRealPath(root));
-  if (leads !== resolve(real, below)) throw new MemberRefused(createSymlinkFault(path));
-  if (wasThere && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined)
+  const realRoot = await translateDiskErrors(path, resolveRealPath(root));
+  if (realRoot !== resolve(real, memberPrefix)) throw new MemberRefused(createSymlinkFault(path));
+  if (existedBefore && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined)
     throw new MemberRefused(createMissingCanaryFault(path));
 }
 
-async function check(path: string, tree: FolderTree, { network, member, wasSound }: Share): Promise<MemberFault[]> {
+async function checkMemberFolder(
+  path: string,
+  tree: FolderTree,
+  { network, member, wasSound }: MemberFolderInfo,
+): Promise<MemberFault[]> {
   const stats = await lstat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) return [createMissingFolderFault(path)];
   const vault = createTreeVault(tree);
@@ -134,7 +140,7 @@ interface Folder {
   readonly files: SealedFiles | undefined;
 }
 
-async function put(
+async function putDeliverable(
   { tree, vault, files }: Folder,
   item: Deliverable,
   body: () => AsyncIterable<Uint8Array>,

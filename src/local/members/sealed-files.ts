@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs';
 import { copyFile, lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createChangedObjectError, type Deliverable } from '../../core/members/delivery.ts';
-import { withBlock } from '../block-buffers.ts';
+import { withPooledBuffer } from '../block-buffers.ts';
 import { translateDiskErrors } from '../disk-errors.ts';
 import { openObject } from '../folder-read.ts';
 import { createFolderTree, type FolderTree } from '../folder-tree.ts';
@@ -54,7 +54,7 @@ export class SealedFiles {
     const { file, stats } = await openObject(this.#tree, key);
     try {
       const hash = createHash('sha256');
-      await withBlock(async (block) => {
+      await withPooledBuffer(async (block) => {
         for (;;) {
           const { bytesRead } = await translateDiskErrors(this.#tree.root, file.read(block, 0, block.length));
           if (bytesRead === 0) return;

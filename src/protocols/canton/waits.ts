@@ -15,7 +15,7 @@ export const deduplicationWaits: readonly Wait[] = [
     text: 'submit commands again only after it has processed every event from before its stop',
     seconds: 0,
     queries: [{ table: 'lapi_ledger_end_synchronizer_index', columns: ['synchronizer_id'], max: 'record_time' }],
-    reached: (facts) => {
+    readProgress: (facts) => {
       const table = 'lapi_ledger_end_synchronizer_index';
       const source = (row: FactRow) => `synchronizer ${requireInteger(row, table, 'synchronizer_id')} of the ledger`;
       return getTableRows(facts, table).map((row) => ({
@@ -34,7 +34,7 @@ export const deduplicationWaits: readonly Wait[] = [
       { table: 'common_static_strings', columns: ['id', 'string'] },
       { table: 'common_sequenced_events', columns: ['physical_synchronizer_idx'], max: 'ts' },
     ],
-    reached: (facts) => {
+    readProgress: (facts) => {
       const newest = new Map<string, bigint>();
       for (const { scope = '', value } of readSequencedTimestamps(facts)) {
         // After an upgrade, only the newest physical synchronizer gets new events.

@@ -24,9 +24,9 @@ export interface VerifyFileOptions {
 export async function verifyChainFile(file: string, options: VerifyFileOptions): Promise<ChainFileReport> {
   const { compression, bytes } = await openDecompressed(file);
   const seals = options.seals?.();
-  const verifier = createBlockVerifier(options.keccak, options.rule, seals?.block);
+  const verifier = createBlockVerifier(options.keccak, options.rule, seals?.readBlock);
   const length = await verifyStream(bytes(options.onRead ?? (() => {})), verifier);
-  return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.spans() }) };
+  return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) };
 }
 
 /** Resolves to the number of bytes. If the file itself is damaged, reading stops and the damage is a problem. */

@@ -44,10 +44,10 @@ export async function compareChains(node: WalletRpc, other: WalletRpc, signal: A
     const { height: otherHeight } = await readTip(other);
     const { height } = await readTip(node);
     const common = Math.min(target, otherHeight, height);
-    const [ours, theirs] = await Promise.all(
+    const [hash, otherHash] = await Promise.all(
       [node, other].map((rpc) => rpc.call('getblockhash', [common], z.string())),
     );
-    if (ours !== theirs) return { state: 'forked', height, otherHeight };
+    if (hash !== otherHash) return { state: 'forked', height, otherHeight };
     return { state: height < Math.min(target, otherHeight) ? 'behind' : 'level', height, otherHeight };
   };
   return await pollBriefly(signal, compare, ({ state }) => state === 'level');

@@ -66,7 +66,7 @@ export async function withUnlockedWallet<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   if (walletPassphrase === undefined) return await work();
-  const turn = (unlockQueues.get(url) ?? Promise.resolve()).then(async () => {
+  const queued = (unlockQueues.get(url) ?? Promise.resolve()).then(async () => {
     if (!(await needsUnlock(rpc))) return await work();
     await rpc.callOnce('walletpassphrase', [await ports.secret(walletPassphrase), RUN_UNLOCK_SECONDS]);
     try {
@@ -78,7 +78,7 @@ export async function withUnlockedWallet<T>(
   });
   unlockQueues.set(
     url,
-    turn.catch(() => undefined),
+    queued.catch(() => undefined),
   );
-  return await turn;
+  return await queued;
 }

@@ -26,8 +26,8 @@ export async function findChainSet(vault: Vault, wanted: string, named?: string)
   const [node] = chains;
   if (node === undefined) return undefined;
   if (chains.length > 1) {
-    const fitting = chains.map((each) => `${each}/${rest}`);
-    throw new NoSuchSet(wanted, [], fitting);
+    const candidates = chains.map((each) => `${each}/${rest}`);
+    throw new NoSuchSet(wanted, [], candidates);
   }
   const newest = await findHeadSeq(vault, HISTORY, node);
   const seq = rest === 'latest' ? newest : /^\d{1,8}$/.test(rest) ? Number(rest) : await findSlot(vault, node, rest);
@@ -37,8 +37,8 @@ export async function findChainSet(vault: Vault, wanted: string, named?: string)
   }
   const { entries, reorganisations } = await readHistory(vault, node);
   const later = reorganisations.filter((manifest) => manifest.seq > seq);
-  const leftLater = new Set(later.flatMap(({ orphaned }) => orphaned.map(({ sha256 }) => sha256)));
-  const isEarlierBranch = entries.some((entry) => entry.seq <= seq && leftLater.has(entry.record.sha256));
+  const orphanedLater = new Set(later.flatMap(({ orphaned }) => orphaned.map(({ sha256 }) => sha256)));
+  const isEarlierBranch = entries.some((entry) => entry.seq <= seq && orphanedLater.has(entry.record.sha256));
   return { node, seq, isEarlierBranch };
 }
 

@@ -14,7 +14,7 @@ import type { Vault } from '../../core/vault.ts';
 import { findAgreedEndAndBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { type HistoryEntry, readHistory } from './history.ts';
-import { findHash, findReplaced } from './replaced-blocks.ts';
+import { findReplacedFinalBlocks, findStoredBlockHash } from './replaced-blocks.ts';
 
 /** What a run needs to know before it exports blocks. */
 export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orphaned' | 'evidence'> {
@@ -26,7 +26,7 @@ export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orpha
  * nothing. Rejects with `AnotherChain`, with `ConsensusStalled`, also if a node keeps every new block from being
  * exported, or with `NodeBehind` if the monitor is on the same chain but has fewer blocks than the history.
  */
-export async function findEnd(
+export async function findExportEnd(
   vault: Vault,
   node: string,
   source: ChainSource,
@@ -46,16 +46,16 @@ export async function findEnd(
     },
   );
   if (backlog !== undefined && backlog.causes.length > 0 && evidence.end.hash === last?.hash) {
-    throw new ConsensusStalled(describeBacklog(backlog, last.number), RECONNECT);
+    throw new ConsensusStalled(describeBacklog(backlog, last.number), RECONNECT_REMEDY);
   }
   const orphaned = await findOrphanedRecords(canonicalEntries, source, signal);
   const kept = records.length - orphaned.length;
-  const replaced = await findReplaced(vault, records.slice(kept), source.monitor, signal);
+  const replaced = await findReplacedFinalBlocks(vault, records.slice(kept), source.monitor, signal);
   const observed = { ...(backlog && { backlog }), ...(replaced && { replaced }) };
   return { after: head?.value.seq ?? 0, base: getEndBlock(records[kept - 1]), orphaned, evidence, observed };
 }
 
-export const RECONNECT =
+export const RECONNECT_REMEDY =
   'Check the peers and the log of that node, or name another one in the config: docs/runbooks/consensus-stalled.md.';
 
 /** Builds the `NodeBehind` error whose remedy suits the validators' state. Undefined if the monitor has caught up. */
@@ -70,7 +70,7 @@ async function explainNodeBehind(
   const head = await monitor.fetchHead(signal);
   if (head >= last.number) return undefined;
   const [monitorHash] = await monitor.fetchHashes([head], signal);
-  const known = await findHash(vault, records, head);
+  const known = await findStoredBlockHash(vault, records, head);
   const forked = monitorHash !== undefined && known !== undefined && monitorHash !== known;
   const answers = await source.queryValidators(last, signal);
   const missing = answers.filter(({ outcome }) => outcome === 'behind' || outcome === 'differs');
@@ -79,12 +79,12 @@ async function explainNodeBehind(
     `${monitor.name} is at block ${head}${forked ? ' of another branch' : ''}, but the history ends with block ${last.number}`,
     ...(isConfirmed ? missing : answers).map(describeAnswer),
   ].join('; ');
-  if (!isConfirmed || missing.length > 0) return new NodeBehind(message, FALLEN_BACK);
+  if (!isConfirmed || missing.length > 0) return new NodeBehind(message, VALIDATORS_BEHIND_REMEDY);
   if (forked) return new NodeBehind(message, 'The validators have the history’s branch. Use one of them as monitor.');
   return new NodeBehind(message, 'The validators have that block. Let the monitor catch up, or use another one.');
 }
 
-const FALLEN_BACK =
+const VALIDATORS_BEHIND_REMEDY =
   'Do not wait: validators that go on from an older block replace blocks that are backed up. Stop those that lack the ' +
   'history’s last block and are not fetching it from a peer, then follow docs/runbooks/blocks-replaced.md.';
 
@@ -114,7 +114,7 @@ async function assertSameBlockOne(
   signal: AbortSignal | undefined,
 ) {
   const [now] = await monitor.fetchHashes([1], signal);
-  const known = now === undefined ? undefined : await findHash(vault, records, 1);
+  const known = now === undefined ? undefined : await findStoredBlockHash(vault, records, 1);
   if (known === undefined || now === known) return;
   throw new AnotherChain(`block 1 of ${monitor.name} is ${now}; in the history it is ${known}`, ANOTHER_CHAIN_REMEDY);
 }

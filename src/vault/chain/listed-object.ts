@@ -32,8 +32,8 @@ export async function findListedObject(
   if (key === manifest.key) return { key, size: manifest.bytes.length, sha256: manifest.sha256 };
   if (key === getSignatureKey(manifest.key, manifest.sha256)) return hashSmallObject(vault, key);
   if (key === agreement.key) return hashSmallObject(vault, key, agreement.sha256);
-  const ofFile = getRecordKey(node, key.slice(getChainPrefix(node).length));
-  const cited = records.find((each) => each.key === key || each.key === ofFile);
+  const recordKey = getRecordKey(node, key.slice(getChainPrefix(node).length));
+  const cited = records.find((each) => each.key === key || each.key === recordKey);
   if (cited === undefined) return undefined;
   const { value, bytes } = await readCitedRecord(vault, cited.key, cited.sha256);
   if (cited.key === key) return { key, size: bytes.length, sha256: cited.sha256 };

@@ -17,7 +17,7 @@ import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { openChainFile } from './file.ts';
 
 /** Returns the range of final blocks replaced in these orphaned records. Undefined for an ordinary reorganisation. */
-export async function findReplaced(
+export async function findReplacedFinalBlocks(
   vault: Vault,
   orphaned: readonly ChainRecord[],
   monitor: ChainNode,
@@ -27,7 +27,7 @@ export async function findReplaced(
   const newest = orphaned.at(-1);
   if (oldest === undefined || newest === undefined) return undefined;
   if (!(await hasFinality(newest, monitor, signal))) return undefined;
-  const hashes = await readHashes(vault, oldest);
+  const hashes = await readBlockHashes(vault, oldest);
   let first = oldest.start.number;
   // Nodes with the same block also have the same blocks before it.
   for (let differs = oldest.end.number; first < differs; ) {
@@ -46,7 +46,7 @@ async function hasFinality(record: ChainRecord, monitor: ChainNode, signal: Abor
 }
 
 /** The hash that the history has for a block. Undefined if no record has the block, or its file is damaged. */
-export async function findHash(
+export async function findStoredBlockHash(
   vault: Vault,
   records: readonly ChainRecord[],
   number: number,
@@ -54,11 +54,11 @@ export async function findHash(
   const record = records.find(({ start, end }) => start.number <= number && number <= end.number);
   const known = [record?.start, record?.end].find((end) => end?.number === number);
   if (record === undefined || known !== undefined) return known?.hash;
-  return (await readHashes(vault, record, number)).get(number);
+  return (await readBlockHashes(vault, record, number)).get(number);
 }
 
 /** The hashes of a file's blocks up to `last`, from the parent hash of each next block. Stops at any damage. */
-async function readHashes(
+async function readBlockHashes(
   vault: Vault,
   { node, file, end }: ChainRecord,
   last = end.number,

@@ -139,11 +139,11 @@ async function trackCopyProgress(
 ) {
   const { node, seq, component } = wanted.missing;
   const now = clock.now();
-  const asked = getCopyRequestTime(copy)?.getTime() ?? now.getTime();
-  const elapsed = (now.getTime() - asked) / 1000;
+  const requested = getCopyRequestTime(copy)?.getTime() ?? now.getTime();
+  const elapsed = (now.getTime() - requested) / 1000;
   assertCopyNotStuck(wanted.order.id, elapsed);
   const { slot, fence } = wanted.reference;
-  const attempt = { node, slot, fence, component: `${component}.copy-${asked}` };
+  const attempt = { node, slot, fence, component: `${component}.copy-${requested}` };
   const stalledSeconds = await recordProgress(vault, attempt, copy.percent, now);
   if (stalledSeconds >= STALL_WARNING_SECONDS) {
     const about = { node, seq, component, percent: copy.percent, minutes: Math.floor(stalledSeconds / 60) };
@@ -163,15 +163,15 @@ async function startMissingCopies(
   let quotas: SnapshotQuotas | undefined;
   const absent = statuses.flatMap((each) => (each.is === 'absent' ? [each.wanted] : []));
   for (const wanted of absent) {
-    const made = begun.filter(({ is }) => is === 'going');
-    if (running + made.length >= COPY_CONCURRENCY) {
+    const started = begun.filter(({ is }) => is === 'going');
+    if (running + started.length >= COPY_CONCURRENCY) {
       begun.push({ is: 'waiting', wanted });
       continue;
     }
     quotas ??= await ports.copier.quotas();
-    const room = quotas;
+    const knownQuotas = quotas;
     const status = await collectSnapshotError(errors, wanted.missing, ports, () =>
-      startCopy(wanted, made, room, ports),
+      startCopy(wanted, started, knownQuotas, ports),
     );
     if (status !== undefined) begun.push(status);
   }
@@ -188,14 +188,14 @@ async function startCopy(
   const { copier, clock, journal } = ports;
   const source = await requireSourceSnapshot(wanted, copier);
   if (!isSnapshotComplete(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
-  const ofKind = begun.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
-  assertCopyQuotaAvailable(order.kind, ofKind.length, quotas);
-  const asked = await withUnshareOnFailure(
+  const sameKind = begun.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
+  assertCopyQuotaAvailable(order.kind, sameKind.length, quotas);
+  const requested = await withUnshareOnFailure(
     order,
     ports,
     async () => (await copier.share(order)) && copier.begin(order, clock.now()),
   );
-  if (!asked) return { is: 'waiting', wanted };
+  if (!requested) return { is: 'waiting', wanted };
   const { node, component } = reference;
   journal.note('copy begun', { node, seq: wanted.missing.seq, component, copy: order.id });
   return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };

@@ -137,7 +137,7 @@ const HISTORY_MANIFEST = /^chain\/[^/]+\/manifests\/\d+\.json$/;
 const SET_LOG = /^sets\/[^/]+\/(?:manifests|tombstones)\//;
 const SET_RUN = /^sets\/[^/]+\/runs\//;
 
-interface Found {
+interface CopyScanResult {
   /** Manifests and tombstones of sets that `to` has. */
   readonly held: ReadonlySet<string>;
   /** Cited keys that neither vault has. */
@@ -149,7 +149,7 @@ async function copyObjects(
   context: CopyContext,
   cited: ReadonlyMap<string, string>,
   histories: ReadonlySet<string>,
-): Promise<Found> {
+): Promise<CopyScanResult> {
   const last: StoredObject[] = [];
   const held = new Set<string>();
   const missing = new Set(cited.keys());
@@ -169,7 +169,11 @@ async function copyObjects(
   return { held, missing };
 }
 
-async function copySets(context: CopyContext, sets: readonly SealedSet[], { held, missing }: Found): Promise<void> {
+async function copySets(
+  context: CopyContext,
+  sets: readonly SealedSet[],
+  { held, missing }: CopyScanResult,
+): Promise<void> {
   const { from, signal, damaged } = context;
   for (const set of sets) {
     signal.throwIfAborted();
@@ -185,14 +189,14 @@ async function copySets(context: CopyContext, sets: readonly SealedSet[], { held
   }
 }
 
-interface Pair {
+interface ListingPair {
   readonly key: string;
   readonly ours: StoredObject | undefined;
   readonly theirs: StoredObject | undefined;
 }
 
 /** Merges the listings of both vaults by key, in constant memory. */
-async function* mergeListings({ from, to }: CopyContext): AsyncGenerator<Pair> {
+async function* mergeListings({ from, to }: CopyContext): AsyncGenerator<ListingPair> {
   const left = from.list('')[Symbol.asyncIterator]();
   const right = to.list('')[Symbol.asyncIterator]();
   let ours = await readNextObject(left);

@@ -18,15 +18,15 @@ export async function listMissingCopies(from: Vault, to: Vault, limit: number): 
 
 async function listMissingNodeCopies(from: Vault, to: Vault, node: string, limit: number): Promise<UncopiedSnapshot[]> {
   const missing: UncopiedSnapshot[] = [];
-  const open = await listUncopiedReferences(from, to, node);
+  const uncopied = await listUncopiedReferences(from, to, node);
   // Uncopied snapshots are usually new, so few manifests are read. Only leftovers of failed runs make this read them
   // all.
   for (const seq of (await listManifestSeqs(from, node)).toReversed()) {
-    if (open.size === 0) break;
+    if (uncopied.size === 0) break;
     const { components = [] } = (await readManifest(from, node, seq))?.value ?? {};
     for (const { key } of components.flatMap(({ artifacts }) => artifacts.filter(isReference))) {
       if (missing.length >= limit) return missing;
-      if (open.delete(key)) missing.push(toMissingSnapshot(node, seq, parseReferenceComponent(key)));
+      if (uncopied.delete(key)) missing.push(toMissingSnapshot(node, seq, parseReferenceComponent(key)));
     }
   }
   return missing;
@@ -40,14 +40,14 @@ const toMissingSnapshot = (node: string, seq: number, component: string): Uncopi
 
 /** Keys of snapshot references in `from` that have no copy in `to`. */
 async function listUncopiedReferences(from: Vault, to: Vault, node: string): Promise<Set<string>> {
-  const open = new Map<string, string>();
+  const uncopied = new Map<string, string>();
   const runs = `sets/${node}/runs/`;
   for await (const { key } of from.list(runs)) {
     const [, , , slot = '', fence = '', name = '', further] = key.split('/');
     if (further !== undefined || !isReference({ key })) continue;
-    open.set(getSnapshotCopyKey({ node, slot, fence: Number(fence) }, name.replace(/\.snapshot\.json$/, '')), key);
+    uncopied.set(getSnapshotCopyKey({ node, slot, fence: Number(fence) }, name.replace(/\.snapshot\.json$/, '')), key);
   }
-  if (open.size === 0) return new Set();
-  for await (const { key } of to.list(runs)) open.delete(key);
-  return new Set(open.values());
+  if (uncopied.size === 0) return new Set();
+  for await (const { key } of to.list(runs)) uncopied.delete(key);
+  return new Set(uncopied.values());
 }

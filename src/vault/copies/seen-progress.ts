@@ -7,18 +7,18 @@ import { getLeasesPrefix } from '../layout.ts';
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });
 
-interface SeenCapture {
+interface CaptureRef {
   readonly node: string;
   readonly slot: string;
   readonly fence: number;
   readonly component: string;
 }
 
-const getProgressPrefix = ({ node, slot, fence, component }: SeenCapture): string =>
+const getProgressPrefix = ({ node, slot, fence, component }: CaptureRef): string =>
   `${getLeasesPrefix(node, slot)}seen/${fence}-${component}/`;
 
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
-export async function recordProgress(vault: Vault, capture: SeenCapture, percent: number, now: Date): Promise<number> {
+export async function recordProgress(vault: Vault, capture: CaptureRef, percent: number, now: Date): Promise<number> {
   const key = `${getProgressPrefix(capture)}${String(percent).padStart(3, '0')}.json`;
   const at = toInstant(now);
   const { won } = await putDocument(vault, key, { format: 'ledgerhold/seen/1', at });
@@ -28,7 +28,7 @@ export async function recordProgress(vault: Vault, capture: SeenCapture, percent
 }
 
 /** The longest time without progress, in seconds. The last pause ends at `ended`. */
-export async function readLongestStall(vault: Vault, capture: SeenCapture, ended: Date): Promise<number> {
+export async function readLongestStall(vault: Vault, capture: CaptureRef, ended: Date): Promise<number> {
   const times = [ended.getTime()];
   for await (const { key } of vault.list(getProgressPrefix(capture))) {
     const seen = await readDocument(vault, key, SeenProgress);

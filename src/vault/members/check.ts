@@ -59,8 +59,8 @@ export async function checkOrDegrade(
     if (!(error instanceof MemberUnavailable)) throw error;
     const isAlreadyRecorded = member.state === 'degraded' && !isDeliveryDue(member, ports.clock.now());
     if (isAlreadyRecorded || member.state === 'suspended') return { member, unanswered: error };
-    const act = { what: 'degrade', since: member.since, fault: toMemberFault(error) } as const;
-    return { member: (await updateMember(ports, member.member, act)).value, unanswered: error };
+    const action = { what: 'degrade', since: member.since, fault: toMemberFault(error) } as const;
+    return { member: (await updateMember(ports, member.member, action)).value, unanswered: error };
   }
 }
 

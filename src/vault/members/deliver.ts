@@ -15,8 +15,8 @@ import {
 import { getChainManifestKey } from '../layout.ts';
 import { listVaultNodes } from '../manifests.ts';
 import { readDeliveredState } from './deliveries.ts';
+import { MemberDeliverySession, type SharePorts } from './delivery-session.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
-import { MemberShare, type SharePorts } from './member-share.ts';
 import { type RegistryPorts, readMember, updateMember } from './members.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
@@ -114,10 +114,14 @@ async function sendMissingObjects(
   member: Member,
   asOf: Date,
   bounds: DeliverBounds,
-): Promise<{ readonly share: MemberShare; readonly damages: readonly unknown[] }> {
+): Promise<{ readonly share: MemberDeliverySession; readonly damages: readonly unknown[] }> {
   for (let now = member, count = 0; ; ) {
     const state = await readDeliveredState(ports.vault, now);
-    const share = new MemberShare(ports, { member: now, asOf, state, destination: ports.openDestination(now) }, count);
+    const share = new MemberDeliverySession(
+      ports,
+      { member: now, asOf, state, destination: ports.openDestination(now) },
+      count,
+    );
     const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
       share.stop(error);
       return [error];
@@ -130,7 +134,7 @@ async function sendMissingObjects(
 }
 
 /** Records the result in the registry. */
-async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberShare): Promise<DeliveryEnd> {
+async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliverySession): Promise<DeliveryEnd> {
   const { count, refusal, totals } = share;
   const { member, since, state } = share.member;
   const end = { member, objects: count, totals };
@@ -158,11 +162,11 @@ async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Me
 }
 
 /** Whether the member has received everything that it currently subscribes to. */
-async function isMemberUpToDate(ports: DeliverPorts, share: MemberShare): Promise<boolean> {
+async function isMemberUpToDate(ports: DeliverPorts, share: MemberDeliverySession): Promise<boolean> {
   const { vault } = ports;
   const member = await reloadMember(ports, share.member);
   for (const node of await listVaultNodes(vault, 'chain')) {
-    const next = getChainManifestKey(node, (share.getReach(node)?.seq ?? 0) + 1);
+    const next = getChainManifestKey(node, (share.getPosition(node)?.seq ?? 0) + 1);
     if (isSubscribedToChain(member, node) && (await vault.stat(next)) !== undefined) return false;
   }
   return true;

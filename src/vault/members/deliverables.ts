@@ -93,10 +93,10 @@ export async function* readDeliveryUnits(
 export async function assertManifestUnchanged(
   vault: Vault,
   node: string,
-  there: Pick<Cursor, 'seq' | 'sha256'>,
+  existing: Pick<Cursor, 'seq' | 'sha256'>,
 ): Promise<void> {
-  if ((await readSealedManifest(vault, HISTORY, node, there.seq))?.sha256 !== there.sha256) {
-    throw createDamagedError(HISTORY.getKey(node, there.seq));
+  if ((await readSealedManifest(vault, HISTORY, node, existing.seq))?.sha256 !== existing.sha256) {
+    throw createDamagedError(HISTORY.getKey(node, existing.seq));
   }
 }
 
@@ -104,8 +104,8 @@ export async function assertManifestUnchanged(
 async function isEndOfHistory(vault: Vault, node: string, seq: number): Promise<boolean> {
   const key = HISTORY.getKey(node, seq);
   // Lists from this number on, and not after it: it may have been sealed after we asked for it.
-  for await (const there of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
-    if (parseKeyNumber(there.key) === undefined) continue;
+  for await (const existing of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
+    if (parseKeyNumber(existing.key) === undefined) continue;
     // This one may have been sealed meanwhile, together with a later one.
     if ((await vault.stat(key)) !== undefined) return false;
     throw createDamagedError(key);
@@ -114,7 +114,7 @@ async function isEndOfHistory(vault: Vault, node: string, seq: number): Promise<
 }
 
 /** Whether an error means damaged objects, and so concerns one chain or one member and not the whole vault. */
-export const isDamage = (error: unknown): error is LedgerholdError =>
+export const isDamageError = (error: unknown): error is LedgerholdError =>
   error instanceof InvalidKey ||
   (error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown'));
 
@@ -155,8 +155,8 @@ async function readUnit(vault: Vault, node: string, seq: number, read: Read): Pr
   const foreignItem = items.find((item) => !isChainKey(node, item.key));
   if (foreignItem !== undefined) throw createDamagedError(foreignItem.key);
   const cursor = { seq: value.seq, sha256: digest, sealedAt: value.sealedAt, block: value.head?.number ?? null };
-  const ofThis = items.map((item) => ({ ...item, manifest: value.seq }));
-  return { node, cursor, previous: value.previous, signer: value.signer, items: ofThis };
+  const taggedItems = items.map((item) => ({ ...item, manifest: value.seq }));
+  return { node, cursor, previous: value.previous, signer: value.signer, items: taggedItems };
 }
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */

@@ -5,8 +5,8 @@ import {
   type Delivered,
   DeliveryReceipt,
   type DeliveryTotals,
-  getFilesReach,
-  isReached,
+  getFilesPosition,
+  isCoveredByCursors,
   mergeChainCursors,
   NOTHING_DELIVERED,
 } from '../../core/members/delivery.ts';
@@ -39,12 +39,12 @@ export interface DeliveredState {
    * Objects that the member has beyond the cursors, by key, with the format and the public keys. Other deliveries may
    * have stored some of them.
    */
-  readonly held: ReadonlyMap<string, Held>;
+  readonly held: ReadonlyMap<string, DeliveredObjectRef>;
   readonly totals: DeliveryTotals;
 }
 
 /** `receipt` is the number of the receipt that lists the object. */
-type Held = Pick<Delivered, 'kind' | 'manifest'> & { readonly receipt: number };
+type DeliveredObjectRef = Pick<Delivered, 'kind' | 'manifest'> & { readonly receipt: number };
 
 type SignedReceipt = SignedDocument<DeliveryReceipt>;
 
@@ -117,15 +117,16 @@ export async function readDeliveredState(vault: Vault, { member, since }: Member
   assertCitesPrevious(newest === 1 ? undefined : await read(newest - 1), head);
   if (head.value.since !== since) return { head, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
   const { cursors, totals, trust, begun } = head.value;
-  const held = new Map<string, Held>(trust.map((key) => [key, { kind: 'document', receipt: newest }]));
+  const held = new Map<string, DeliveredObjectRef>(trust.map((key) => [key, { kind: 'document', receipt: newest }]));
   const limit = pLimit(READ_AHEAD);
   for (const { value } of [head, ...(await Promise.all(begun.map((seq) => limit(() => read(seq)))))]) {
-    for (const [key, each] of listReceiptObjects(value)) if (!isReached({ key, ...each }, cursors)) held.set(key, each);
+    for (const [key, each] of listReceiptObjects(value))
+      if (!isCoveredByCursors({ key, ...each }, cursors)) held.set(key, each);
   }
   return { head, held, cursors, totals };
 }
 
-const listReceiptObjects = ({ seq, delivered }: DeliveryReceipt): [string, Held][] =>
+const listReceiptObjects = ({ seq, delivered }: DeliveryReceipt): [string, DeliveredObjectRef][] =>
   delivered.map(({ key, kind, manifest }) => [key, { kind, manifest, receipt: seq }]);
 
 export interface ReceiptPorts {
@@ -152,12 +153,12 @@ export async function appendReceipt(
   let { head, held } = state;
   for (;;) {
     if (head !== undefined && head.value.since > member.since) return { ...state, head };
-    const counts = head?.value.since === member.since ? head.value : undefined;
-    const before = { cursors: counts?.cursors ?? {}, totals: counts?.totals ?? NOTHING_DELIVERED };
+    const currentReceipt = head?.value.since === member.since ? head.value : undefined;
+    const before = { cursors: currentReceipt?.cursors ?? {}, totals: currentReceipt?.totals ?? NOTHING_DELIVERED };
     const delivered = batch.delivered.filter(({ key }) => !held.has(key));
     const cursors = mergeCursors(before.cursors, batch.cursors);
     if (delivered.length === 0 && hasSameCursors(cursors, before.cursors)) return { head, held, ...before };
-    const begun = [...held].filter(([key, each]) => !isReached({ key, ...each }, cursors));
+    const begun = [...held].filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
     const receipt = DeliveryReceipt.parse({
       format: 'ledgerhold/delivery/1',
       network: member.network,
@@ -170,14 +171,16 @@ export async function appendReceipt(
       delivered,
       cursors,
       totals: addDeliveryTotals(before.totals, delivered),
-      trust: [...new Set([...(counts?.trust ?? []), ...delivered.map(({ key }) => key).filter(isTrustObjectKey)])],
+      trust: [
+        ...new Set([...(currentReceipt?.trust ?? []), ...delivered.map(({ key }) => key).filter(isTrustObjectKey)]),
+      ],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
       signer: await publishKey(vault, signer),
     });
     const { seq, totals } = receipt;
     const { won, sha256 } = await putSigned(vault, signer, getDeliveryKey(member.member, seq), receipt);
     if (won) {
-      const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isReached({ key, ...each }, cursors));
+      const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isCoveredByCursors({ key, ...each }, cursors));
       return { head: { value: receipt, sha256 }, cursors, totals, held: new Map([...held, ...ahead]) };
     }
     const other = await requireSignedDocument(vault, RECEIPTS, member.member, seq);
@@ -193,7 +196,7 @@ type Cursors = DeliveredState['cursors'];
 
 const hasSameCursors = (a: Cursors, b: Cursors): boolean =>
   Object.keys({ ...a, ...b }).every(
-    (node) => a[node]?.seq === b[node]?.seq && getFilesReach(a[node])?.seq === getFilesReach(b[node])?.seq,
+    (node) => a[node]?.seq === b[node]?.seq && getFilesPosition(a[node])?.seq === getFilesPosition(b[node])?.seq,
   );
 
 /** Two deliveries at once may each have moved the cursor of another chain. */

@@ -12,12 +12,12 @@ import { listVaultNodes } from '../manifests.ts';
 import {
   assertManifestUnchanged,
   type DeliveryUnit,
-  isDamage,
+  isDamageError,
   readDeliveryUnits,
   readTrustItems,
 } from './deliverables.ts';
 import { hashDestinationUrl, hasReceiptForDestination } from './deliveries.ts';
-import type { MemberShare } from './member-share.ts';
+import type { MemberDeliverySession } from './delivery-session.ts';
 import { findNewerCopy } from './newer-copy.ts';
 
 /** Limits for one delivery. */
@@ -30,7 +30,7 @@ export interface DeliverBounds {
   readonly concurrency?: number;
 }
 
-interface WalkPorts {
+interface DeliveryPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -39,8 +39,8 @@ interface WalkPorts {
 /** Enough to keep a network or a disk busy, and little to repeat after an interruption. */
 const FILE_CONCURRENCY = 4;
 
-interface Walk extends WalkPorts {
-  readonly share: MemberShare;
+interface DeliveryContext extends DeliveryPorts {
+  readonly share: MemberDeliverySession;
   readonly isFull: () => boolean;
   /** Signers whose keys the member has. */
   readonly trusted: Set<string>;
@@ -51,28 +51,32 @@ interface Walk extends WalkPorts {
  * Stores what a member lacks, chain by chain. A damaged chain is delivered up to the damage, and does not stop the
  * others: resolves to the errors. Rejects with the vault's errors, or the reason of `signal`.
  */
-export async function deliverChains(ports: WalkPorts, share: MemberShare, bounds: DeliverBounds): Promise<unknown[]> {
+export async function deliverChains(
+  ports: DeliveryPorts,
+  share: MemberDeliverySession,
+  bounds: DeliverBounds,
+): Promise<unknown[]> {
   const isFull = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || share.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
   const collectDamage = (work: Promise<void>) =>
     work.catch((error: unknown) => {
-      if (!isDamage(error)) throw error;
+      if (!isDamageError(error)) throw error;
       damages.push(error);
     });
-  const walking: Walk = {
+  const context: DeliveryContext = {
     ...ports,
     share,
     isFull,
     trusted: new Set(),
     concurrency: bounds.concurrency ?? FILE_CONCURRENCY,
   };
-  await collectDamage(share.isNew ? stopIfForeignHistory(walking) : stopIfNewerCopy(walking));
-  await collectDamage(sendTrustItems(walking));
+  await collectDamage(share.isNew ? stopIfForeignHistory(context) : stopIfNewerCopy(context));
+  await collectDamage(sendTrustItems(context));
   // With damaged keys, members could verify nothing.
   if (damages.length > 0) return damages;
   for (const node of await listVaultNodes(ports.vault, 'chain')) {
-    if (share.isActive && share.isSubscribed(node)) await collectDamage(deliverChain(walking, node));
+    if (share.isActive && share.isSubscribed(node)) await collectDamage(deliverChain(context, node));
     await share.closed;
     ports.signal.throwIfAborted();
     if (isFull()) break;
@@ -81,7 +85,7 @@ export async function deliverChains(ports: WalkPorts, share: MemberShare, bounds
 }
 
 /** Stops the first delivery to a destination that another vault has filled, such as before a redeployment. */
-async function stopIfForeignHistory({ vault, share }: Walk): Promise<void> {
+async function stopIfForeignHistory({ vault, share }: DeliveryContext): Promise<void> {
   // This also finds out whether the store answers at all.
   const reads = await share.mayRead();
   if (!share.isActive) return;
@@ -92,7 +96,7 @@ async function stopIfForeignHistory({ vault, share }: Walk): Promise<void> {
 }
 
 /** Stops a delivery from a vault that was rolled back with its receipts. Checks only when a manifest is due. */
-async function stopIfNewerCopy({ vault, share }: Walk): Promise<void> {
+async function stopIfNewerCopy({ vault, share }: DeliveryContext): Promise<void> {
   if (share.member.check?.reads !== true) return;
   for (const node of await listVaultNodes(vault, 'chain')) {
     const next = getChainManifestKey(node, (share.cursors[node]?.seq ?? 0) + 1);
@@ -103,7 +107,10 @@ async function stopIfNewerCopy({ vault, share }: Walk): Promise<void> {
 }
 
 /** Compares the first manifests, then the newest. Undefined if the destination has none, or only ours. */
-async function detectForeignHistoryByReading(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
+async function detectForeignHistoryByReading(
+  vault: Vault,
+  share: MemberDeliverySession,
+): Promise<MemberFault | undefined> {
   for (const node of await listVaultNodes(vault, 'chain')) {
     const first = share.isSubscribed(node) ? await readFirstManifest(vault, node) : undefined;
     if (first === undefined) continue;
@@ -119,7 +126,10 @@ async function detectForeignHistoryByReading(vault: Vault, share: MemberShare): 
  * write can succeed, so the second vault notices. Markers record that this vault has started, because after an
  * interruption, or during a concurrent delivery, the existing format file is its own.
  */
-async function detectForeignHistoryByWriting(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
+async function detectForeignHistoryByWriting(
+  vault: Vault,
+  share: MemberDeliverySession,
+): Promise<MemberFault | undefined> {
   const { url, member } = share;
   if (await hasReceiptForDestination(vault, member.member, url)) return undefined;
   const getMarkerKey = (what: DestinationMarker) =>
@@ -146,7 +156,7 @@ async function readFirstManifest(vault: Vault, node: string): Promise<Document<C
   try {
     return await readSealedManifest(vault, HISTORY, node, 1);
   } catch (error) {
-    if (isDamage(error)) return undefined;
+    if (isDamageError(error)) return undefined;
     throw error;
   }
 }
@@ -155,41 +165,45 @@ async function readFirstManifest(vault: Vault, node: string): Promise<Document<C
  * Delivers one chain. Most manifests add one file, so several are sent at once. Each is sealed at the member after the
  * one before it. Rejects with the damage it meets, after sealing everything before it.
  */
-async function deliverChain(walking: Walk, node: string): Promise<void> {
-  const { vault, share, isFull, trusted, concurrency } = walking;
+async function deliverChain(context: DeliveryContext, node: string): Promise<void> {
+  const { vault, share, isFull, trusted, concurrency } = context;
   const limit = pLimit(concurrency);
   const inFlight: { readonly unit: DeliveryUnit; readonly sent: Promise<boolean> }[] = [];
   const failures: unknown[] = [];
-  const closeFirst = async (): Promise<void> => {
+  const finishOldestUnit = async (): Promise<void> => {
     const first = inFlight.shift();
-    // `MemberShare.closeUnit` does not seal a unit after one that failed.
-    if (first !== undefined) await closeUnit(walking, first.unit, first.sent).catch((error) => failures.push(error));
+    // `MemberDeliverySession.closeUnit` does not seal a unit after one that failed.
+    if (first !== undefined) await closeUnit(context, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
     const cursor = share.cursors[node];
-    const reach = share.getReach(node);
+    const position = share.getPosition(node);
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
-    if (cursor !== undefined && cursor.seq !== reach?.seq) await assertManifestUnchanged(vault, node, cursor);
-    for await (const unit of readDeliveryUnits(vault, node, reach)) {
+    if (cursor !== undefined && cursor.seq !== position?.seq) await assertManifestUnchanged(vault, node, cursor);
+    for await (const unit of readDeliveryUnits(vault, node, position)) {
       // A new signer's key must arrive before what it signs.
-      if (!trusted.has(unit.signer)) await sendTrustItems(walking);
+      if (!trusted.has(unit.signer)) await sendTrustItems(context);
       trusted.add(unit.signer);
-      const sent = sendUnit(walking, unit, limit);
+      const sent = sendUnit(context, unit, limit);
       // `closeFirst` handles a rejection later.
       sent.catch(() => {});
       inFlight.push({ unit, sent });
-      if (inFlight.length >= concurrency) await closeFirst();
+      if (inFlight.length >= concurrency) await finishOldestUnit();
       if (isFull() || failures.length > 0 || !share.isActive) break;
     }
   } catch (error) {
     failures.push(error);
   }
-  while (inFlight.length > 0) await closeFirst();
+  while (inFlight.length > 0) await finishOldestUnit();
   if (failures.length > 0) throw failures[0];
 }
 
 /** Waits until a unit's other objects are sent, then queues its manifest and signature. */
-async function closeUnit({ signal, share }: Walk, unit: DeliveryUnit, sent: Promise<boolean>): Promise<void> {
+async function closeUnit(
+  { signal, share }: DeliveryContext,
+  unit: DeliveryUnit,
+  sent: Promise<boolean>,
+): Promise<void> {
   const isComplete = await sent;
   signal.throwIfAborted();
   // The unit before may still be closing.
@@ -197,7 +211,7 @@ async function closeUnit({ signal, share }: Walk, unit: DeliveryUnit, sent: Prom
   if (isComplete && share.isActive) share.closeUnit(unit);
 }
 
-async function sendTrustItems({ vault, share, trusted }: Walk): Promise<void> {
+async function sendTrustItems({ vault, share, trusted }: DeliveryContext): Promise<void> {
   for await (const item of readTrustItems(vault)) {
     await share.put(item);
     const [, signer] = /^keys\/([0-9a-f]{64})\.pem$/.exec(item.key) ?? [];
@@ -206,7 +220,11 @@ async function sendTrustItems({ vault, share, trusted }: Walk): Promise<void> {
 }
 
 /** Sends a unit except for its manifest and signature. Resolves to false if it was not sent completely. */
-async function sendUnit({ share, isFull }: Walk, unit: DeliveryUnit, limit: LimitFunction): Promise<boolean> {
+async function sendUnit(
+  { share, isFull }: DeliveryContext,
+  unit: DeliveryUnit,
+  limit: LimitFunction,
+): Promise<boolean> {
   share.beginUnit(unit);
   const items = unit.items.filter(({ kind }) => kind !== 'seal');
   const results = await Promise.allSettled(

@@ -9,7 +9,7 @@ export interface Timer {
   after(ms: number, signal: AbortSignal): Promise<unknown>;
 }
 
-export const machineTimer: Timer = {
+export const systemTimer: Timer = {
   now: () => performance.now(),
   after: (ms, signal) => setTimeout(ms, undefined, { signal }),
 };

@@ -91,7 +91,7 @@ export interface RegistryPorts {
  * Applies an action to a member and writes the new version. Concurrent actions build on each other. Resolves to the
  * newest version, even if the action changed nothing. Rejects with `MemberActRefused`.
  */
-export async function updateMember(ports: RegistryPorts, id: string, act: MemberAction): Promise<Document<Member>> {
+export async function updateMember(ports: RegistryPorts, id: string, action: MemberAction): Promise<Document<Member>> {
   const { vault, clock, network, by, permit } = ports;
   for (;;) {
     const before = await readMember(vault, id);
@@ -106,10 +106,10 @@ export async function updateMember(ports: RegistryPorts, id: string, act: Member
       previous: before?.sha256 ?? null,
       at: toInstant(now),
       by,
-      what: act.what,
-      ...applyMemberAction(before?.value, act, n, now),
+      what: action.what,
+      ...applyMemberAction(before?.value, action, n, now),
     };
-    if (before !== undefined && act.what !== 'register' && isUnchanged(before.value, version)) return before;
+    if (before !== undefined && action.what !== 'register' && isUnchanged(before.value, version)) return before;
     const { won } = await putDocument(vault, getMemberKey(id, n), { ...version, self: computeSelfDigest(version) });
     const written = won ? await readMember(vault, id) : undefined;
     if (written !== undefined) return written;
@@ -170,8 +170,8 @@ async function* readVersionsNewestFirst(
 
 const isActiveMember = ({ state }: Member): boolean => state !== 'suspended' && state !== 'left';
 
-const hasDestination = ({ destination: there }: Member, meant: MemberDestination): boolean =>
-  there !== null && Buffer.compare(toCanonicalBytes(there), toCanonicalBytes(meant)) === 0;
+const hasDestination = ({ destination: there }: Member, requested: MemberDestination): boolean =>
+  there !== null && Buffer.compare(toCanonicalBytes(there), toCanonicalBytes(requested)) === 0;
 
 /** Rejects with `TooManyActs` if a member was changed too often within a day. */
 export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id: string): Promise<void> {

@@ -6,13 +6,17 @@ import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { NotADocument, parseDocument } from '../documents.ts';
 import { getChainManifestKey, getPublicKeyKey, getSignatureKey } from '../layout.ts';
-import type { MemberShare } from './member-share.ts';
+import type { MemberDeliverySession } from './delivery-session.ts';
 
 /**
  * Checks whether a member has signed manifests of a chain that the vault is missing. Each manifest cites the previous
  * one, so the member's newest one decides. If that one is not validly signed, a third party wrote it: undefined.
  */
-export async function findNewerCopy(vault: Vault, share: MemberShare, node: string): Promise<MemberFault | undefined> {
+export async function findNewerCopy(
+  vault: Vault,
+  share: MemberDeliverySession,
+  node: string,
+): Promise<MemberFault | undefined> {
   const newest = await readNewestManifest(share, node);
   if (newest === undefined) return undefined;
   const { key, bytes } = newest;
@@ -32,7 +36,7 @@ export async function findNewerCopy(vault: Vault, share: MemberShare, node: stri
 
 /** Finds the member's newest manifest beyond the receipts, by exponential search. One read if there is none. */
 async function readNewestManifest(
-  share: MemberShare,
+  share: MemberDeliverySession,
   node: string,
 ): Promise<{ readonly key: string; readonly bytes: Uint8Array } | undefined> {
   let newest: { key: string; bytes: Uint8Array } | undefined;

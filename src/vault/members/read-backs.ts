@@ -25,7 +25,7 @@ export async function loadReadBacks(vault: Vault, { member, since }: Member): Pr
 }
 
 /** The result of one reading. */
-export type Read = Pick<
+export type ReadBackResult = Pick<
   ReadBack,
   'destination' | 'at' | 'day' | 'receipts' | 'whole' | 'after' | 'objects' | 'bytes' | 'unread' | 'fault'
 > & {
@@ -38,7 +38,7 @@ export async function appendReadBack(
   { vault, signer }: ReceiptPorts,
   member: Member,
   { head, newest }: ReadBacks,
-  { newlyProven, ...read }: Read,
+  { newlyProven, ...read }: ReadBackResult,
 ): Promise<ReadBacks | undefined> {
   const upTo = [...(newest?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (read.whole) upTo[read.day % READ_BACK_DAYS] = read.receipts;

@@ -14,7 +14,7 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readDestinationReceipts } from './deliveries.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
-import type { Read, ReadBacks } from './read-backs.ts';
+import type { ReadBackResult, ReadBacks } from './read-backs.ts';
 
 interface ReadDayPorts {
   readonly vault: Vault;
@@ -30,7 +30,7 @@ export interface ReadBounds {
 }
 
 /** An object to read today, as the receipts describe it. */
-interface Due extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
+interface DueObject extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
   /** Number of receipts since the last read-back that report the object as already present (outcome `there`). */
   unproven: number;
 }
@@ -39,7 +39,7 @@ interface Due extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
 const READ_CONCURRENCY = 8;
 
 /** The member to read from, and the position in its read-back cycle. */
-interface DayAtMember {
+interface ReadBackJob {
   readonly member: Member;
   readonly destination: Destination;
   readonly place: ReadBackPosition;
@@ -47,7 +47,7 @@ interface DayAtMember {
 }
 
 export interface Reading {
-  readonly read: Read;
+  readonly read: ReadBackResult;
   /** The error that ended the reading early. */
   readonly error?: unknown;
   readonly shouldRecord: boolean;
@@ -56,13 +56,13 @@ export interface Reading {
 /** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `largest` bytes. */
 export async function readBackDay(
   ports: ReadDayPorts,
-  of: DayAtMember,
+  of: ReadBackJob,
   remaining: ReadBounds,
-  largest: number,
+  maxObjectBytes: number,
 ): Promise<Reading> {
   const { receipts, due } = await listDueObjects(ports, of);
   const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: of.place.after };
-  const buildResult = (whole: boolean, fault: Read['fault'] = null): Read => ({
+  const buildResult = (whole: boolean, fault: ReadBackResult['fault'] = null): ReadBackResult => ({
     destination: of.destination.url,
     at: toInstant(ports.clock.now()),
     day: of.place.day,
@@ -73,35 +73,39 @@ export async function readBackDay(
   });
   for (let at = 0; at < due.length; ) {
     ports.signal.throwIfAborted();
-    const batch = selectWithinBudget(due.slice(at, at + READ_CONCURRENCY), remaining.bytes - read.bytes, largest);
+    const batch = selectWithinBudget(
+      due.slice(at, at + READ_CONCURRENCY),
+      remaining.bytes - read.bytes,
+      maxObjectBytes,
+    );
     const late = remaining.until !== undefined && ports.clock.now() >= remaining.until;
     if (late || batch.length === 0) return { read: buildResult(false), shouldRecord: true };
     const reads = batch.map(async (each) => {
-      if (each.size <= largest) await verifyMemberObject(of.destination, each, ports.signal);
+      if (each.size <= maxObjectBytes) await verifyMemberObject(of.destination, each, ports.signal);
     });
     for (const [n, end] of (await Promise.allSettled(reads)).entries()) {
-      const each = batch[n] as Due;
+      const each = batch[n] as DueObject;
       if (end.status === 'rejected') {
         const error: unknown = end.reason;
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
         return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      countObject(read, each, largest);
+      countObject(read, each, maxObjectBytes);
     }
     at += batch.length;
   }
   return { read: buildResult(true), shouldRecord: true };
 }
 
-type Counts = Pick<Read, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
+type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
 function countObject(
   read: { -readonly [Key in keyof Counts]: Counts[Key] },
-  { key, size, unproven }: Due,
-  largest: number,
+  { key, size, unproven }: DueObject,
+  maxObjectBytes: number,
 ): void {
   read.after = key;
-  if (size > largest) {
+  if (size > maxObjectBytes) {
     read.unread += 1;
     return;
   }
@@ -111,15 +115,15 @@ function countObject(
 }
 
 /** Returns the leading objects that fit into `budget` bytes. Those over `largest` are skipped later, so are free. */
-function selectWithinBudget(due: readonly Due[], budget: number, largest: number): readonly Due[] {
+function selectWithinBudget(due: readonly DueObject[], budget: number, maxObjectBytes: number): readonly DueObject[] {
   let sum = 0;
-  const full = due.findIndex(({ size }) => size <= largest && (sum += size) > budget);
+  const full = due.findIndex(({ size }) => size <= maxObjectBytes && (sum += size) > budget);
   return full === -1 ? due : due.slice(0, full);
 }
 
 /** The objects that belong to this day, after the last one that was read. */
-async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }: DayAtMember) {
-  const byKey = new Map<string, Due>();
+async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }: ReadBackJob) {
+  const byKey = new Map<string, DueObject>();
   const seen = backs.newest?.upTo[place.day % READ_BACK_DAYS] ?? 0;
   const receipts = place.receipts ?? (await findNewestDocumentSeq(vault, RECEIPTS, member.member));
   for await (const { value } of readDestinationReceipts(vault, member, receipts)) {
@@ -141,7 +145,7 @@ export class ReadsTakenBack extends Error {
 
 async function verifyMemberObject(
   destination: Destination,
-  { key, size, sha256: digest }: Due,
+  { key, size, sha256: digest }: DueObject,
   signal: AbortSignal,
 ): Promise<void> {
   const chunks = await destination.read?.(key, signal);

@@ -1,6 +1,11 @@
 import pLimit from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { type DeliveryTotals, getMemberReach, isSubscribedToChain, type Reach } from '../../core/members/delivery.ts';
+import {
+  type DeliveryPosition,
+  type DeliveryTotals,
+  getMemberPosition,
+  isSubscribedToChain,
+} from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -8,7 +13,7 @@ import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
 import { readHeadManifest, readSealedManifest } from '../manifest-log.ts';
 import { listVaultNodes } from '../manifests.ts';
-import { isDamage } from './deliverables.ts';
+import { isDamageError } from './deliverables.ts';
 import { readDeliveredState, readDeliveryReceipts } from './deliveries.ts';
 import type { UnreadableMember } from './members.ts';
 import { loadReadBacks } from './read-backs.ts';
@@ -56,7 +61,7 @@ export async function readChainHeads(
     try {
       heads.set(node, await readHeadManifest(vault, HISTORY, node));
     } catch (error) {
-      if (onDamage === undefined || !isDamage(error)) throw error;
+      if (onDamage === undefined || !isDamageError(error)) throw error;
       onDamage(node, error);
     }
   }
@@ -80,7 +85,7 @@ export async function readMemberSummary(vault: Vault, member: Member, heads?: Ch
   const totals = { ...all, unproven: all.unproven - (readBack?.proven ?? 0) };
   const wanted = [...(heads ?? (await readChainHeads(vault)))].filter(([node]) => isSubscribedToChain(member, node));
   const chains = await Promise.all(
-    wanted.map(([node, newest]) => readChainLag(vault, node, newest, getMemberReach(cursors[node], member))),
+    wanted.map(([node, newest]) => readChainLag(vault, node, newest, getMemberPosition(cursors[node], member))),
   );
   const { deliveredBlocks, totalBlocks } = countBlocks(chains);
   return {
@@ -135,7 +140,7 @@ async function inspectMembers<S>(
   const damaged: UnreadableMember[] = [];
   const inspectOrReport = (member: Member): Promise<S | undefined> =>
     inspect(vault, member, heads).catch((error: unknown) => {
-      if (!isDamage(error)) throw error;
+      if (!isDamageError(error)) throw error;
       damaged.push({ id: member.member, fault: error });
       return undefined;
     });
@@ -147,13 +152,13 @@ async function readChainLag(
   vault: Vault,
   node: string,
   newest: Document<ChainManifest> | undefined,
-  reach: Reach | undefined,
+  position: DeliveryPosition | undefined,
 ): Promise<ChainLag> {
   const head = newest?.value.head?.number ?? null;
-  const block = reach?.block ?? null;
+  const block = position?.block ?? null;
   // After restoring an older vault, the member may have more manifests than the vault.
-  const manifests = Math.max(0, (newest?.value.seq ?? 0) - (reach?.seq ?? 0));
-  const next = manifests > 0 ? await readSealedManifest(vault, HISTORY, node, (reach?.seq ?? 0) + 1) : undefined;
+  const manifests = Math.max(0, (newest?.value.seq ?? 0) - (position?.seq ?? 0));
+  const next = manifests > 0 ? await readSealedManifest(vault, HISTORY, node, (position?.seq ?? 0) + 1) : undefined;
   // After a reorganisation, the chain may end before the member's last block.
   const blocks = Math.max(0, (head ?? -1) - (block ?? -1));
   return { node, block, head, blocks, manifests, behindSince: next?.value.sealedAt ?? null };
@@ -165,7 +170,7 @@ async function measureBlocksPerSecond(vault: Vault, member: Member): Promise<num
   for await (const { value } of readDeliveryReceipts(vault, member.member)) {
     if (value.since !== member.since || points.length === RATE_SAMPLE_RECEIPTS) break;
     const blocks = Object.values(value.cursors).reduce(
-      (sum, cursor) => sum + (getMemberReach(cursor, member)?.block ?? -1) + 1,
+      (sum, cursor) => sum + (getMemberPosition(cursor, member)?.block ?? -1) + 1,
       0,
     );
     points.push({ at: Date.parse(value.at), blocks });

@@ -42,7 +42,7 @@ export interface MemberReport {
 }
 
 /** The newest numbers of a member's receipts and proofs. */
-export type Reach = Pick<MemberReport, 'member' | 'receipts' | 'proofs'>;
+export type MemberHeads = Pick<MemberReport, 'member' | 'receipts' | 'proofs'>;
 
 /** Each member takes a few listings. */
 const MEMBER_CONCURRENCY = 16;
@@ -51,16 +51,16 @@ const MEMBER_CONCURRENCY = 16;
  * Finds every member with receipts or proofs. Call this before reading anything else: everything that these receipts
  * mention is then in the vault already.
  */
-export async function listMemberHeads(vault: Vault): Promise<Reach[]> {
+export async function listMemberHeads(vault: Vault): Promise<MemberHeads[]> {
   const limit = pLimit(MEMBER_CONCURRENCY);
   const names = new Set([...(await listVaultNodes(vault, 'deliveries')), ...(await listVaultNodes(vault, 'proofs'))]);
-  const reach = [...names].toSorted().map((member) =>
+  const heads = [...names].toSorted().map((member) =>
     limit(async () => {
       const proofs = await findNewestDocumentSeq(vault, PROOFS, member);
       return { member, proofs, receipts: await findNewestDocumentSeq(vault, RECEIPTS, member) };
     }),
   );
-  return (await Promise.all(reach)).filter(({ receipts, proofs }) => receipts + proofs > 0);
+  return (await Promise.all(heads)).filter(({ receipts, proofs }) => receipts + proofs > 0);
 }
 
 /**
@@ -69,20 +69,23 @@ export async function listMemberHeads(vault: Vault): Promise<Reach[]> {
  */
 export async function verifyMembers(
   context: VerifyContext,
-  reach: readonly Reach[],
+  heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
 ): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
   const members: MemberReport[] = [];
   const signers = new Set<string>();
-  if (reach.length === 0) return { members, signers };
+  if (heads.length === 0) return { members, signers };
   const shared = await listSharedObjects(context.vault, units);
-  for (const each of reach) members.push(await verifyDeliveries({ ...context, shared, signers }, each));
+  for (const each of heads) members.push(await verifyDeliveries({ ...context, shared, signers }, each));
   return { members, signers };
 }
 
 /** Verifies the registry versions of members that have no deliveries yet. */
-export async function verifyUndeliveredMembers(context: VerifyContext, reach: readonly Reach[]): Promise<Finding[]> {
-  const delivered = new Set(reach.map(({ member }) => member));
+export async function verifyUndeliveredMembers(
+  context: VerifyContext,
+  heads: readonly MemberHeads[],
+): Promise<Finding[]> {
+  const delivered = new Set(heads.map(({ member }) => member));
   const others = (await listVaultNodes(context.vault, 'members')).filter((member) => !delivered.has(member));
   return (await mapConcurrent(others, (member) => verifyRegistry(context, member))).flatMap(({ findings }) => findings);
 }
@@ -96,22 +99,22 @@ interface MemberContext extends DeliveryContext {
   readonly registry: VerifiedRegistry;
 }
 
-async function verifyDeliveries(shared: DeliveryContext, reach: Reach): Promise<MemberReport> {
+async function verifyDeliveries(shared: DeliveryContext, heads: MemberHeads): Promise<MemberReport> {
   const found = createFindingCollector();
-  const registry = await verifyRegistry(shared, reach.member);
+  const registry = await verifyRegistry(shared, heads.member);
   found.add(registry.findings);
   const context: MemberContext = { ...shared, registry };
-  const newest = await verifyDeliveryReceipts(context, reach, found);
-  await verifyReadBacks(context, reach, newest, found);
+  const newest = await verifyDeliveryReceipts(context, heads, found);
+  await verifyReadBacks(context, heads, newest, found);
   const findings = found.list();
   const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
-  return { ...reach, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
+  return { ...heads, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
 }
 
 /** Resolves to the newest receipt, if it can be read. */
 async function verifyDeliveryReceipts(
   context: MemberContext,
-  { member, receipts, proofs }: Reach,
+  { member, receipts, proofs }: MemberHeads,
   found: FindingCollector,
 ): Promise<Document<DeliveryReceipt> | undefined> {
   const destinations = new Set<string>();
@@ -161,7 +164,7 @@ async function notePrefilledDestination(
 
 async function verifyReadBacks(
   context: MemberContext,
-  { member, receipts, proofs }: Reach,
+  { member, receipts, proofs }: MemberHeads,
   newest: Document<DeliveryReceipt> | undefined,
   found: FindingCollector,
 ): Promise<void> {

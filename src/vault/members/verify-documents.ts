@@ -55,9 +55,9 @@ export async function* verifyMemberDocuments<T extends MemberDocument & { readon
         );
       const foreign = document === undefined ? undefined : checkDocumentOwner(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);
-      const own = foreign === undefined ? document : undefined;
-      yield { document: own, before, findings };
-      before = own;
+      const ownedDocument = foreign === undefined ? document : undefined;
+      yield { document: ownedDocument, before, findings };
+      before = ownedDocument;
     }
     // A single stray document with a high number would cost many reads, so skip the gap before it.
     if (page.every(({ document }) => document === undefined))

@@ -76,8 +76,10 @@ function verifyVersion({ key, value }: Document<Member>, before: Document<Member
 
 /** The address that receipts name for a registered destination. A folder's address is a path here. */
 function getDestinationAddress(destination: MemberDestination, network: string, member: string): string {
-  const below = getMemberPrefix(network, member);
-  return destination.kind === 'bucket' ? `s3://${destination.bucket}/${below}` : resolve(destination.path, below);
+  const memberPrefix = getMemberPrefix(network, member);
+  return destination.kind === 'bucket'
+    ? `s3://${destination.bucket}/${memberPrefix}`
+    : resolve(destination.path, memberPrefix);
 }
 
 interface Sent {

@@ -5,7 +5,7 @@ import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { claimVaultFormat } from '../format.ts';
 import { getLedgerKey, getSignatureKey } from '../layout.ts';
-import { checkSigned, publishKey, type Trust } from '../trust.ts';
+import { checkTrustedSignature, publishKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
@@ -26,7 +26,9 @@ export async function readSeenKeys(vault: Vault, trust: Trust, slotRef: SlotRef)
   const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
   if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
   const { value, bytes } = found;
-  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
+    getSignatureKey(key, digest),
+  );
   return checked === 'good' ? value : undefined;
 }
 

@@ -4,7 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { getDrillKey, getDrillsPrefix, getSignatureKey } from '../layout.ts';
 import { findNewestNumber } from '../numbered.ts';
-import { checkSigned, publishKey, type Trust } from '../trust.ts';
+import { checkTrustedSignature, publishKey, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Signs a drill's record and stores it after the newest one. Resolves to its key. */
@@ -45,6 +45,8 @@ async function readDrill(vault: Vault, key: string, trust: Trust): Promise<Drill
   const drill = await readOrAddFinding([], key, () => readDocument(vault, key, DrillRecord));
   if (drill === undefined) return undefined;
   const { value, bytes } = drill;
-  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
+    getSignatureKey(key, digest),
+  );
   return checked === 'good' ? value : undefined;
 }

@@ -39,13 +39,13 @@ export async function readNewestHeartbeat(vault: Vault, dump: DumpRef): Promise<
   return { bytes: heartbeat.value.bytes, seenAt: newest.modifiedAt };
 }
 
-export async function putResult(vault: Vault, dump: DumpRef, outcome: DumpResult['outcome']): Promise<void> {
+export async function writeDumpResult(vault: Vault, dump: DumpRef, outcome: DumpResult['outcome']): Promise<void> {
   const result: DumpResult = { format: 'ledgerhold/dump-result/1', ...pickAttemptFields(dump), outcome };
   await putDocument(vault, getTaskResultKey(dump, dump.component), result);
 }
 
 /** Undefined while there is no result. Rejects with `NotADocument` if it is damaged or belongs to another capture. */
-export async function readResult(vault: Vault, dump: DumpRef): Promise<DumpResult['outcome'] | undefined> {
+export async function readDumpResult(vault: Vault, dump: DumpRef): Promise<DumpResult['outcome'] | undefined> {
   const key = getTaskResultKey(dump, dump.component);
   const result = await readDocument(vault, key, DumpResult);
   if (result === undefined) return undefined;

@@ -3,7 +3,7 @@ import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { getManifestKey, getSignatureKey } from '../layout.ts';
 import { listManifestSeqs, readManifest, type StoredManifest } from '../manifests.ts';
-import { checkSigned, type Trust } from '../trust.ts';
+import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
@@ -15,7 +15,7 @@ export async function* readManifestsNewestFirst(vault: Vault, node: string): Asy
 }
 
 /** Whether a scheduled slot has a set. */
-export const isSealed = (vault: Vault, node: string, slot: string): Promise<boolean> =>
+export const hasSetForSlot = (vault: Vault, node: string, slot: string): Promise<boolean> =>
   hasSlot(readManifestsNewestFirst(vault, node), slot);
 
 /** Fields of manifests of sets and of histories. */
@@ -46,7 +46,9 @@ export async function findNewestTrustedManifest<M extends Sealed>(
     const { value, key, bytes } = manifest;
     if (Date.parse(value.sealedAt) < since.getTime()) return undefined;
     if (!accepts(value)) continue;
-    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+    const signature = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
+      getSignatureKey(key, digest),
+    );
     if (signature === 'good') return manifest;
   }
   return undefined;

@@ -93,15 +93,15 @@ export async function planRetention(request: RetentionRequest): Promise<Retentio
 
   const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
   const live = all.filter(({ stored }) => stored.tombstone === undefined).map(toLiveSet);
-  const isWrong = (set: LiveSet, { key, size }: Stored): boolean =>
+  const isDamaged = (set: LiveSet, { key, size }: Stored): boolean =>
     sizes.get(key) !== size || (isSnapshotExpected(set.stored, key, request) && !hasCompleteSnapshot(set, key));
   const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
   for (const set of live) {
-    const wrong = getSetArtifacts(set.stored).find((artifact) => isWrong(set, artifact));
+    const wrong = getSetArtifacts(set.stored).find((artifact) => isDamaged(set, artifact));
     // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
     const volume =
       wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
-    const key = volume ?? wrong?.key ?? (await findDamagedChunk(vault, set.stored, (chunk) => isWrong(set, chunk)));
+    const key = volume ?? wrong?.key ?? (await findDamagedChunk(vault, set.stored, (chunk) => isDamaged(set, chunk)));
     if (key !== undefined) damaged.push({ set, key });
   }
   const intact = live.filter((set) => !damaged.some((one) => one.set === set));
@@ -165,7 +165,7 @@ export async function applyRetention(
     ...plan.unfinished.map((set) => ({ set, reasons: [] })),
     ...dropped.map(({ set, reasons }) => ({ set, reasons })),
   ];
-  const unseen = await ports.janitor.sweepUnfinished(new Date(ports.clock.now().getTime() - UNFINISHED_WRITE_MS));
+  const sweptWrites = await ports.janitor.sweepUnfinished(new Date(ports.clock.now().getTime() - UNFINISHED_WRITE_MS));
   const swept = await sweepLeftovers(plan.leftovers, ports);
   let bytes = 0;
   const snapshots: string[] = [];
@@ -185,7 +185,7 @@ export async function applyRetention(
     expired,
     bytes,
     busy,
-    swept: unseen + swept.objects,
+    swept: sweptWrites + swept.objects,
     snapshots: [...snapshots, ...swept.snapshots],
   };
 }
@@ -235,11 +235,11 @@ const getSetArtifacts = ({ manifest }: StoredSet) => manifest.value.components.f
 async function findDamagedChunk(
   vault: Vault,
   stored: StoredSet,
-  isWrong: (chunk: Stored) => boolean,
+  isDamaged: (chunk: Stored) => boolean,
 ): Promise<string | undefined> {
   for (const artifact of getSetArtifacts(stored)) {
     const found: Finding[] = [];
-    const wrong = (await readChunksOrAddFinding(vault, artifact, found)).find(isWrong);
+    const wrong = (await readChunksOrAddFinding(vault, artifact, found)).find(isDamaged);
     if (wrong !== undefined || found.length > 0) return (wrong ?? artifact).key;
   }
   return undefined;

@@ -18,7 +18,7 @@ import type { Protocol } from '../../protocols/protocol.ts';
 import { NotADocument, putSigned } from '../documents.ts';
 import { getManifestKey, getReceiptKey } from '../layout.ts';
 import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
-import { readReceipts, type StoredManifest, type StoredReceipts, toAttestedPosition } from '../manifests.ts';
+import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
 import { readNewestTakeover } from '../takeovers.ts';
 import { publishKey } from '../trust.ts';
 import { readManifestsNewestFirst } from './newest.ts';
@@ -63,7 +63,7 @@ export async function sealManifest(
 ): Promise<StoredManifest> {
   const planned = sortIntoWaves(run.components, protocol);
   const receipts = await readFinishedReceipts(run, fence, planned.predecessors, ports.vault);
-  const readings = run.components.map((each) => toAttestedPosition(each, receipts.get(each.component)?.end.value));
+  const readings = run.components.map((each) => toRecordedPosition(each, receipts.get(each.component)?.end.value));
   const laws = scopeInvariantsToComponents(run.components, protocol.laws);
   const verdict = evaluateInvariants({ laws, sameIdentity: protocol.sameIdentity, readings, order: planned.order });
   assertNotViolated(verdict);
@@ -196,14 +196,14 @@ async function assertSameNode(
 ): Promise<void> {
   const all = Object.entries(facts);
   // Identities come first, so that the wrong node is reported as `IdentityChanged` rather than `SetShrunk`.
-  const open = new Map([
+  const uncheckedFacts = new Map([
     ...all.filter(([fact]) => fact.endsWith('.identity')),
     ...all.filter(([fact]) => fact in losses),
   ]);
   let remaining = reason === 'config-change' ? 0 : MAX_SETS_SEARCHED;
   for await (const { value: earlier } of readManifestsNewestFirst(vault, node)) {
-    if (remaining-- <= 0 || open.size === 0) return;
-    for (const [fact, now] of open) {
+    if (remaining-- <= 0 || uncheckedFacts.size === 0) return;
+    for (const [fact, now] of uncheckedFacts) {
       const before = earlier.facts[fact];
       if (before === undefined) continue;
       const was = `${before} in ${formatSetId(node, earlier.seq)}`;
@@ -214,7 +214,7 @@ async function assertSameNode(
       } else if (before !== now && !(await wasRestoredIntoSource(node, earlier.sealedAt, from, vault))) {
         throw createIdentityChangedError(node, fact, now, was);
       }
-      open.delete(fact);
+      uncheckedFacts.delete(fact);
     }
     // The identity was changed on purpose here. Older sets have another one.
     if (earlier.reason === 'config-change') return;

@@ -22,7 +22,7 @@ export async function sweepChunks(
   if (cited === undefined) return 0;
   let bytes = 0;
   for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
-    if (!cited.runs.has(attempt) && !(await hasFailed(vault, node, attempt, now))) continue;
+    if (!cited.runs.has(attempt) && !(await isAttemptAbandoned(vault, node, attempt, now))) continue;
     for (const { key, size } of pieces) if (!cited.pieces.has(key) && (await janitor.remove(key))) bytes += size;
   }
   return bytes;
@@ -54,7 +54,7 @@ function getChunkRunPrefix(node: string, key: string): string {
   return getRunPrefix(node, slot, Number(fence));
 }
 
-async function hasFailed(vault: Vault, node: string, attempt: string, now: Date): Promise<boolean> {
+async function isAttemptAbandoned(vault: Vault, node: string, attempt: string, now: Date): Promise<boolean> {
   const [, , , slot = '', fence = ''] = attempt.split('/');
   const lease = (await readLatestLease(vault, node, slot))?.value;
   return classifyLeftoverRuns([{ slot, fence: Number(fence), cited: false, lease }], now).some(({ sweep }) => sweep);

@@ -17,7 +17,7 @@ import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getReceiptKey, getRunPrefix } from '../layout.ts';
-import { readReceipts, type StoredManifest, toAttestedPosition } from '../manifests.ts';
+import { readReceipts, type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 import { verifyChainCoverage } from './verify-chain-coverage.ts';
 
@@ -52,7 +52,7 @@ export async function verifySet(
   if (planned !== undefined) findings.push(...verifyCaptureOrder(manifest, planned.predecessors, receipts));
   if (planned !== undefined) findings.push(...verifySharedSnapshots(planned, receipts));
   const readings = manifest.components.map((part) =>
-    toAttestedPosition(part, receipts.get(part.component)?.end?.value),
+    toRecordedPosition(part, receipts.get(part.component)?.end?.value),
   );
   findings.push(...readings.filter(({ inSnapshot }) => inSnapshot).map(notePositionsInSnapshot));
   findings.push(...checkAbsentComponents(manifest, key, readings, protocol));

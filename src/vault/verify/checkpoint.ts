@@ -23,7 +23,7 @@ interface Bounds {
   readonly alwaysProved: number;
 }
 
-const BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS };
+const DEFAULT_BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS };
 
 /**
  * Verifies a vault like `verifyVault`. With a usable checkpoint, reads only the documents written since then and only
@@ -33,7 +33,7 @@ const BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS }
 export async function verifySinceCheckpoint(
   options: VerifyOptions,
   checkpoints: Checkpoints,
-  { fewest, alwaysProved }: Bounds = BOUNDS,
+  { fewest, alwaysProved }: Bounds = DEFAULT_BOUNDS,
 ): Promise<VerifyReport> {
   const at = checkpoints.clock.now();
   const previous = await checkpoints.read();

@@ -15,7 +15,7 @@ import { readDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openArtifact } from '../artifact.ts';
-import { type StoredManifest, toAttestedPosition } from '../manifests.ts';
+import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
 import { verifyBytes } from '../verify-bytes.ts';
@@ -60,7 +60,7 @@ export async function verifySetContents(
         ...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })),
       );
       // Only a restore can read it again.
-      reread.push(toAttestedPosition({ component, role }, proof.receipts.get(component)?.end?.value));
+      reread.push(toRecordedPosition({ component, role }, proof.receipts.get(component)?.end?.value));
       continue;
     }
     if (isAbsence(artifact)) {
@@ -99,10 +99,11 @@ export async function verifyArtifactContent(
 ): Promise<Reading | undefined> {
   const reading = await readArtifactPositions(artifact, role, protocol, options, findings);
   if (reading === undefined) return undefined;
-  const then = receipts.get(component)?.end?.value.reading;
+  const recorded = receipts.get(component)?.end?.value.reading;
   // The receipt has no positions. A later version may read them, or give another reason.
-  if (then?.status === 'unknown' || (then !== undefined && areReadingsConsistent(then, reading))) return reading;
-  const text = `${component} has ${describeReading(reading)}, but its receipt says ${describeReading(then)}`;
+  if (recorded?.status === 'unknown' || (recorded !== undefined && areReadingsConsistent(recorded, reading)))
+    return reading;
+  const text = `${component} has ${describeReading(reading)}, but its receipt says ${describeReading(recorded)}`;
   findings.push(createViolation('READING_DIFFERS', artifact.key, text));
   return reading;
 }

@@ -26,7 +26,7 @@ import {
   requireSignedDocument,
   type SignedDocument,
 } from '../members/documents.ts';
-import type { MemberReport, Reach } from '../members/verify-deliveries.ts';
+import type { MemberHeads, MemberReport } from '../members/verify-deliveries.ts';
 import type { VerifyContext } from '../members/verify-documents.ts';
 import { verifyDestination, verifyRegistry } from '../members/verify-registry.ts';
 import { readOrAddFinding } from '../verify-log.ts';
@@ -57,28 +57,28 @@ export async function buildMemberCheckpoints(
  */
 export async function verifyMembersSinceCheckpoint(
   context: VerifyContext,
-  reach: readonly Reach[],
+  heads: readonly MemberHeads[],
   units: readonly ManifestUnit[],
   known: readonly KnownMember[],
 ): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
-  const given = { units, shared: await listSharedObjects(context.vault, units), signers: new Set<string>() };
-  const members = await mapConcurrent(reach, async (each): Promise<MemberReport> => {
+  const inputs = { units, shared: await listSharedObjects(context.vault, units), signers: new Set<string>() };
+  const members = await mapConcurrent(heads, async (each): Promise<MemberReport> => {
     const before = known.find(({ member }) => member === each.member);
     const findings: Finding[] = [];
     const newest =
       before &&
       (await readOrAddFinding(findings, each.member, () =>
-        verifyMemberSinceCheckpoint(context, each, given, before, findings),
+        verifyMemberSinceCheckpoint(context, each, inputs, before, findings),
       ));
     if (newest === undefined)
       findings.push(createViolation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
     const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
     return { ...each, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
   });
-  return { members, signers: given.signers };
+  return { members, signers: inputs.signers };
 }
 
-interface Given {
+interface SharedInputs {
   readonly units: readonly ManifestUnit[];
   readonly shared: DeliverableIndex;
   readonly signers: Set<string>;
@@ -87,8 +87,8 @@ interface Given {
 /** Resolves to the newest receipt. Rejects with `NotADocument`. */
 async function verifyMemberSinceCheckpoint(
   context: VerifyContext,
-  { member, receipts, proofs }: Reach,
-  { units, shared, signers }: Given,
+  { member, receipts, proofs }: MemberHeads,
+  { units, shared, signers }: SharedInputs,
   known: KnownMember,
   findings: Finding[],
 ): Promise<Document<DeliveryReceipt>> {

@@ -20,7 +20,7 @@ import {
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { findSlotManifest, SETS } from '../manifest-log.ts';
-import { checkSigned, GIVE_ALL_KEYS, type Trust, toFingerprint } from '../trust.ts';
+import { checkTrustedSignature, type Trust, toFingerprint, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 import { readOrAddFinding, SIGNER_UNTRUSTED, type VerifyContext } from '../verify-log.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
@@ -76,7 +76,7 @@ export function noteSigners(
       createNote('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
     ),
     ...unknown.map((key) =>
-      createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${GIVE_ALL_KEYS}`),
+      createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${UNKNOWN_SIGNER_REMEDY}`),
     ),
   ];
 }
@@ -97,13 +97,14 @@ export async function verifyLeases(
   let before: { slot: string; n: number } | undefined;
   const keys = (await Array.fromAsync(vault.list('leases/'))).map(({ key }) => key);
   const read = await mapConcurrent(keys, async (key) => {
-    const own: Finding[] = [];
-    if (!isNew(key)) return own;
-    if (SEEN.test(key)) await readOrAddFinding(own, key, () => readDocument(vault, key, SeenProgress));
-    if (parseKeyNumber(key) === undefined) return own;
-    const lease = await readOrAddFinding(own, key, () => readLease(vault, key));
-    if (lease?.value.state === 'sealed') own.push(...(await verifySealedLease(vault, key, lease.value.head, sealed)));
-    return own;
+    const leaseFindings: Finding[] = [];
+    if (!isNew(key)) return leaseFindings;
+    if (SEEN.test(key)) await readOrAddFinding(leaseFindings, key, () => readDocument(vault, key, SeenProgress));
+    if (parseKeyNumber(key) === undefined) return leaseFindings;
+    const lease = await readOrAddFinding(leaseFindings, key, () => readLease(vault, key));
+    if (lease?.value.state === 'sealed')
+      leaseFindings.push(...(await verifySealedLease(vault, key, lease.value.head, sealed)));
+    return leaseFindings;
   });
   for (const [index, key] of keys.entries()) {
     found.push(...(read[index] ?? []));
@@ -184,7 +185,9 @@ async function verifyTrustedSignature(
   trust: Trust,
   { key, value, bytes }: Document<{ readonly signer: string }>,
 ): Promise<Finding[]> {
-  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+  const checked = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
+    getSignatureKey(key, digest),
+  );
   if (checked === 'good' || (checked === 'untrusted' && trust.size === 0)) return [];
   return [createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
 }
@@ -221,10 +224,10 @@ async function verifyNamedSet(vault: Vault, key: string, named: NamedSet, code: 
   const seq = Number(set.slice(node.length + 1));
   if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];
   // A chain can be restored in a test, too.
-  const there = await Promise.all(
+  const manifests = await Promise.all(
     [getManifestKey(node, seq), getChainManifestKey(node, seq)].map((each) => vault.get(each)),
   );
-  const digests = there.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
+  const digests = manifests.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
   if (digests.length === 0) {
     const text = `${key} names the manifest of ${set}, which is missing: removed, or not copied yet`;
     return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];

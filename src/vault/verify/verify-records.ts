@@ -65,16 +65,17 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
     const { dump } = record.value;
     const expectedKey = getName ? `${folder}${getName(record.value)}` : dump?.key.replace(/\.dump$/, '.json');
     if (expectedKey === undefined) continue;
-    const own = [
+    const recordFindings = [
       ...(await verifyAnyTrustedSigner(options, record)),
       ...verifyRecordLocation(record, expectedKey, options.network),
     ];
     if (dump !== undefined) {
       named.add(dump.key);
-      own.push(...verifySize(dump, sizes));
-      if (getFindingsStatus(own) !== 'violated' && options.isRead) own.push(...(await verifyArtifact(dump, options)));
+      recordFindings.push(...verifySize(dump, sizes));
+      if (getFindingsStatus(recordFindings) !== 'violated' && options.isRead)
+        recordFindings.push(...(await verifyArtifact(dump, options)));
     }
-    findings.push(...own);
+    findings.push(...recordFindings);
   }
   for (const key of sizes.keys()) {
     if (named.has(key) || /\.(json|sig)$/.test(key)) continue;

@@ -99,10 +99,10 @@ export interface VerifyReport {
   /** The checkpoint that was relied on, and how many objects it is about. Absent: everything was read. */
   readonly checkpoint?: { readonly at: string; readonly objects: number };
   /** The state from which a later verification of the whole vault can resume. */
-  readonly reached: Reached;
+  readonly reached: ResumeState;
 }
 
-interface Reached {
+interface ResumeState {
   readonly logs: readonly KnownLog[];
   readonly signers: readonly string[];
   /** The objects that each chain manifest adds for members. */
@@ -168,7 +168,7 @@ const createVerifyState = (
 export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
   const isWhole = options.sets === undefined && options.setsAlone !== true;
-  const reach = isWhole ? await listMemberHeads(vault) : [];
+  const memberHeads = isWhole ? await listMemberHeads(vault) : [];
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
   // The vault has a newer format, so this version cannot interpret anything in it.
@@ -180,11 +180,11 @@ export async function verifyVault(options: VerifyOptions): Promise<VerifyReport>
   const newest = options.newest === true && sets.length > 0;
   const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
   const context = { ...options, network, trust };
-  const { members, signers: ofMembers } = await (options.known === undefined
-    ? verifyMembers(context, reach, units)
-    : verifyMembersSinceCheckpoint(context, reach, units, options.known.log.members));
-  for (const signer of ofMembers) found.signers.add(signer);
-  if (isWhole) findings.push(...(await verifyUndeliveredMembers({ vault, network, trust }, reach)));
+  const { members, signers: memberSigners } = await (options.known === undefined
+    ? verifyMembers(context, memberHeads, units)
+    : verifyMembersSinceCheckpoint(context, memberHeads, units, options.known.log.members));
+  for (const signer of memberSigners) found.signers.add(signer);
+  if (isWhole) findings.push(...(await verifyUndeliveredMembers({ vault, network, trust }, memberHeads)));
   const unread = await verifyAuxiliaryObjects(options, found);
   if (sets.length + chains.length === 0) findings.push(await reportEmptyVault(vault));
   findings.push(...checkExpectedHead(options, found));
@@ -352,8 +352,8 @@ async function reportEmptyVault(vault: Vault): Promise<Finding> {
 }
 
 function checkExpectedHead({ expectHead }: VerifyOptions, { trails }: VerifyState): Finding[] {
-  const isThere = trails.some(({ seals }) => seals.some(({ sha256 }) => sha256 === expectHead));
-  if (expectHead === undefined || isThere) return [];
+  const isPresent = trails.some(({ seals }) => seals.some(({ sha256 }) => sha256 === expectHead));
+  if (expectHead === undefined || isPresent) return [];
   const text = `no manifest in this vault has the digest ${expectHead}: the newest manifests were removed or replaced`;
   return [createViolation('HEAD_MISSING', 'sets/', text)];
 }

@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
 import { toRdsTags } from '../../../src/aws/snapshots/describe.ts';
 import { buildDrillTags, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { deletions } from '../../support/drills/deletions.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { createDeletionHandlers } from '../../support/drills/deletions.ts';
 
 const BEGAN = '2026-11-01T00:00:00.000Z';
 const TagList = toRdsTags(buildDrillTags({ network: 'acme', node: 'one', began: BEGAN }));
@@ -14,7 +14,7 @@ test.each([
 ])('the copy of %s', async (_, Engine, calls) => {
   let time = Date.parse(BEGAN);
   const now = () => new Date(time);
-  const rds = fakeRds({ now, calls: deletions(new Map()) });
+  const rds = createFakeRds({ now, calls: createDeletionHandlers(new Map()) });
   const cluster = `${DRILL_PREFIX}app`;
   const member = `${DRILL_PREFIX}app-instance-1`;
   rds.addCluster(cluster, { Engine, TagList, DBClusterMembers: [{ DBInstanceIdentifier: member }] });

@@ -7,16 +7,16 @@ import { ComponentName } from '../../../src/core/names.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
-import { deletions } from '../../support/drills/deletions.ts';
-import { PLACE } from '../../support/drills/world.ts';
-import { capturedTarget } from '../../support/snapshots/rds-copies.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { createDeletionHandlers } from '../../support/drills/deletions.ts';
+import { DRILL_SUBNET } from '../../support/drills/world.ts';
+import { captureRestoreTarget } from '../../support/snapshots/rds-copies.ts';
 
 const QUERIES = [{ table: 'heights', columns: ['height'] }];
 const lambda = mockClient(LambdaClient);
 const passwords = new Map<string, string>();
-const rds = fakeRds({ now: () => new Date('2026-11-01T00:00:00Z'), calls: deletions(passwords) });
+const rds = createFakeRds({ now: () => new Date('2026-11-01T00:00:00Z'), calls: createDeletionHandlers(passwords) });
 let target: RdsTarget;
 
 beforeEach(async () => {
@@ -25,8 +25,8 @@ beforeEach(async () => {
   rds.addInstance('ledger');
   rds.world.course = () => () => ({ status: 'available', percent: 100 });
   const place = { client: rds.client(), vault: new MemoryVault(), now: () => new Date(), pass: () => {} };
-  const { snapshot } = await capturedTarget({ kind: 'instance', id: 'ledger' }, 'any', place);
-  target = buildDrillTarget(snapshot, PLACE, sha256);
+  const { snapshot } = await captureRestoreTarget({ kind: 'instance', id: 'ledger' }, 'any', place);
+  target = buildDrillTarget(snapshot, DRILL_SUBNET, sha256);
   rds.addInstance(target.beside, { MasterUsername: 'master' });
 });
 
@@ -72,7 +72,7 @@ describe('a restored copy', () => {
   });
 
   test('is read while RDS optimizes its storage', async () => {
-    rds.addInstance(target.beside, { MasterUsername: 'master' }, always('storage-optimization'));
+    rds.addInstance(target.beside, { MasterUsername: 'master' }, holdStatus('storage-optimization'));
     lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
     expect(await read()).toEqual({});
   });
@@ -105,7 +105,11 @@ describe('a restored copy', () => {
   });
 
   test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])('of %s has a name that a Multi-AZ cluster may have', (name) => {
-    const { beside } = buildDrillTarget({ ...target.snapshot, component: ComponentName.parse(name) }, PLACE, sha256);
+    const { beside } = buildDrillTarget(
+      { ...target.snapshot, component: ComponentName.parse(name) },
+      DRILL_SUBNET,
+      sha256,
+    );
     expect(beside).toMatch(/^[a-z]+(-[a-z0-9]+)+$/);
     expect(beside.length).toBeLessThanOrEqual(52);
   });

@@ -3,17 +3,17 @@ import { createS3Destination } from '../../../src/aws/members/s3-destination.ts'
 import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { OWNER, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import {
-  addOnly,
-  type MemberBucketWorld,
-  memberBucketWorld,
+  isAllowedAddOnly,
+  type MemberBucketFixture,
   NOW,
   PREFIX,
   SOURCE,
+  startMemberBucketFixture,
 } from '../../support/members/buckets.ts';
 
-let world: MemberBucketWorld;
+let world: MemberBucketFixture;
 beforeEach(async () => {
-  world = await memberBucketWorld();
+  world = await startMemberBucketFixture();
 });
 afterEach(() => world.stop());
 
@@ -24,7 +24,7 @@ const empty = () => world.fake.memory.objects.clear();
 const names = async (more = {}) => (await check(more)).map(({ name }) => name);
 /** The member's policy, with one hole. */
 const allowing = (hole: (request: S3Request) => boolean) => {
-  world.fake.memory.allows = (request) => addOnly(request) || hole(request);
+  world.fake.memory.allows = (request) => isAllowedAddOnly(request) || hole(request);
 };
 
 describe('the check of a member’s bucket', () => {

@@ -8,16 +8,16 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
+import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
-import { LINE_FAULTS, type LineFault } from '../../support/faulty-line.ts';
+import { PROXY_FAULTS, type ProxyFault } from '../../support/faulty-line.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { MembersOnS3, NETWORK, type Way } from '../../support/members/on-s3.ts';
-import { type Numbers, numbers } from '../../support/numbers.ts';
-import { seedsOf } from '../../support/seeds.ts';
+import { MembersOnS3, NETWORK, type TransferMode } from '../../support/members/on-s3.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { listSeeds } from '../../support/seeds.ts';
 
-const seeds = seedsOf(50);
+const seeds = listSeeds(50);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;
@@ -26,30 +26,30 @@ const SHARED = /^(chain\/|keys\/|format\.json)/;
 const HOUR = 3_600_000;
 
 /** By a member's number: from bucket to bucket, as bodies, or as uploads in parts. */
-const WAYS: readonly Way[] = [
+const WAYS: readonly TransferMode[] = [
   ...(['copies', 'bodies', 'copies', 'bodies'] as const),
   'copies',
   'bodies',
   'copies',
   'parts',
 ];
-const wayOf = (id: string): Way => WAYS[Number(id.slice(1)) % WAYS.length] ?? 'copies';
+const wayOf = (id: string): TransferMode => WAYS[Number(id.slice(1)) % WAYS.length] ?? 'copies';
 
 interface Stages {
-  readonly world: HistoryWorld;
+  readonly world: HistoryFixture;
   /** Objects run by run, in the order in which they were written. */
   readonly stages: readonly (readonly (readonly [string, Uint8Array])[])[];
 }
 
 /** A history by the real steps: each stage is runs of the chain, of so many new blocks each. A run exports 100 files at most. */
 async function historyOf(stages: readonly (readonly number[])[], blocksPerFile: number): Promise<Stages> {
-  const world = await historyWorld(0, { blocksPerFile });
+  const world = await createHistoryFixture(0, { blocksPerFile });
   const { vault, node } = world;
   const written: (readonly [string, Uint8Array])[][] = [];
   for (const [at, runs] of stages.entries()) {
     const before = new Set(vault.objects.keys());
     for (const [nth, blocks] of runs.entries()) {
-      node.chain = await grown(node.chain, node.chain.blocks.length, branch(blocks, 1));
+      node.chain = await extendChain(node.chain, node.chain.blocks.length, buildBranch(blocks, 1));
       await world.run(`stage-${at}-${nth}`);
     }
     written.push([...vault.objects].filter(([key]) => !before.has(key)));
@@ -65,7 +65,7 @@ const count = (what: string) => {
 
 class Run {
   readonly #s3: MembersOnS3;
-  readonly #random: Numbers;
+  readonly #random: SeededRandom;
   readonly #history: Stages;
   readonly #name: string;
   readonly #vault: Vault;
@@ -73,11 +73,11 @@ class Run {
   #hours = 0;
   #hijacked = false;
 
-  static async begin(s3: MembersOnS3, history: Stages, name: string, random: Numbers): Promise<Run> {
+  static async begin(s3: MembersOnS3, history: Stages, name: string, random: SeededRandom): Promise<Run> {
     return new Run(s3, history, { name, random, vault: await s3.vault(`vault-${name}`) });
   }
 
-  private constructor(s3: MembersOnS3, history: Stages, of: { name: string; random: Numbers; vault: Vault }) {
+  private constructor(s3: MembersOnS3, history: Stages, of: { name: string; random: SeededRandom; vault: Vault }) {
     this.#s3 = s3;
     this.#history = history;
     this.#random = of.random;
@@ -110,18 +110,18 @@ class Run {
 
   /** A request now and then meets something, wherever it goes; those that are down meet it nearly always. */
   trouble(): void {
-    const faults = (p: number, of: readonly LineFault[]) => () =>
+    const faults = (p: number, of: readonly ProxyFault[]) => () =>
       this.#random.chance(p) ? this.#random.one(of) : undefined;
     const { line } = this.#s3;
-    for (const id of MEMBERS) line.set(this.bucketOf(id), { fault: faults(0.04, LINE_FAULTS) });
-    line.set(this.bucketOf(SLOW), { fault: faults(0.04, LINE_FAULTS), slowMs: 10 });
+    for (const id of MEMBERS) line.set(this.bucketOf(id), { fault: faults(0.04, PROXY_FAULTS) });
+    line.set(this.bucketOf(SLOW), { fault: faults(0.04, PROXY_FAULTS), slowMs: 10 });
     line.set(`vault-${this.#name}`, { fault: faults(0.04, ['busy', 'cut', 'cut after']) });
     for (const id of DOWN) {
       const bucket = this.bucketOf(id);
       const what = this.#random.one(['is away', 'storms', 'is shut', 'is shut in the middle', 'is well'] as const);
       count(what);
       if (what === 'is away') line.set(bucket, { fault: faults(1, ['busy', 'cut']) });
-      if (what === 'storms') line.set(bucket, { fault: faults(0.7, LINE_FAULTS) });
+      if (what === 'storms') line.set(bucket, { fault: faults(0.7, PROXY_FAULTS) });
       if (what.startsWith('is shut')) {
         const after = what === 'is shut' ? 0 : this.#random.below(20);
         line.after(bucket, after, () => this.#s3.shutOut(id, bucket));
@@ -237,7 +237,7 @@ class Run {
 }
 
 /** From nine members and a first run of the chain to ten members that have all of it. */
-async function wholeRun(s3: MembersOnS3, history: Stages, name: string, random: Numbers): Promise<void> {
+async function wholeRun(s3: MembersOnS3, history: Stages, name: string, random: SeededRandom): Promise<void> {
   const run = await Run.begin(s3, history, name, random);
   await run.grow();
   await Promise.all(MEMBERS.filter((each) => each !== JOINER).map((each) => run.join(each)));
@@ -270,19 +270,19 @@ if (binary === undefined) {
     test(`brings everybody everything, and the hijacked one nothing, in ${seeds.length} seeded runs`, async () => {
       const history = await historyOf([[4], [2], [2]], 4);
       for (const seed of seeds) {
-        await wholeRun(s3, history, `run-${seed}`, numbers(seed)).catch((cause: unknown) => {
+        await wholeRun(s3, history, `run-${seed}`, createSeededRandom(seed)).catch((cause: unknown) => {
           throw new Error(`SEED=${seed}`, { cause });
         });
       }
       console.info(`${seeds.length} runs`, tally, s3.line.met);
-      if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...LINE_FAULTS].sort());
+      if (seeds.length > 1) expect([...s3.line.met.keys()].sort()).toEqual([...PROXY_FAULTS].sort());
     }, 1_200_000);
 
     test('brings ten members 500 files', async () => {
       const history = await historyOf([[100, 100], [100, 100], [100]], 1);
       const files = history.stages.flat().filter(([key]) => key.endsWith('.rlp'));
       expect(files).toHaveLength(500);
-      await wholeRun(s3, history, 'files', numbers(500));
+      await wholeRun(s3, history, 'files', createSeededRandom(500));
     }, 1_200_000);
   });
 }

@@ -21,11 +21,17 @@ import { readMember, readMembers, updateMember } from '../../../src/vault/member
 import { readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
-import { historyIn } from '../../support/chain/toy-history.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { type FourParties, fourParties, MEMBERS, type MemberName, US } from '../../support/members/four-parties.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import {
+  type FourParties,
+  MEMBERS,
+  type MemberName,
+  startFourParties,
+  US,
+} from '../../support/members/four-parties.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const binary = findVersitygw();
 const NAMES = Object.keys(MEMBERS) as MemberName[];
@@ -57,7 +63,7 @@ if (binary === undefined) {
     behavesLikeADestination(
       `a bucket of another account on versitygw that ${copies ? 'copies from the vault' : 'is sent bodies'}`,
       async () => {
-        const world = await fourParties(binary);
+        const world = await startFourParties(binary);
         const share = world.share('bank-a');
         const destination = world.destination('bank-a', { copies });
         return {
@@ -75,15 +81,15 @@ if (binary === undefined) {
     );
   }
 
-  // The members' policies are the product's, as far as this server knows their words: see `policyForVersitygw`.
+  // The members' policies are the product's, as far as this server knows their words: see `buildVersitygwPolicy`.
   describe('four parties on versitygw', () => {
     let world: FourParties;
-    let history: Awaited<ReturnType<typeof historyIn>>;
+    let history: Awaited<ReturnType<typeof createHistoryRunner>>;
     const network = NetworkName.parse('acme');
     beforeAll(async () => {
-      world = await fourParties(binary);
-      const place = { vault: world.vault, keys: newKeys(), network, now: () => new Date('2026-11-01T00:00:00Z') };
-      history = await historyIn(place, 10);
+      world = await startFourParties(binary);
+      const place = { vault: world.vault, keys: generateKeys(), network, now: () => new Date('2026-11-01T00:00:00Z') };
+      history = await createHistoryRunner(place, 10);
       await history.run('one');
     });
     afterAll(() => world.stop());

@@ -2,15 +2,15 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
 import { type Deliverable, type Destination, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { type MemberBucketWorld, memberBucketWorld, PREFIX, SOURCE } from '../../support/members/buckets.ts';
+import { type MemberBucketFixture, PREFIX, SOURCE, startMemberBucketFixture } from '../../support/members/buckets.ts';
 
 const body = Buffer.from('a chain file of many blocks');
 const KEY = 'chain/consortium/slot-1-block-0-9.rlp';
 const item: Deliverable = { key: KEY, size: body.length, sha256: sha256(body), kind: 'file' };
 
-let world: MemberBucketWorld;
+let world: MemberBucketFixture;
 beforeEach(async () => {
-  world = await memberBucketWorld();
+  world = await startMemberBucketFixture();
   world.lay(SOURCE + KEY, body);
 });
 afterEach(() => world.stop());

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { openS3Destination } from '../../../src/aws/open.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';
-import { type MemberBucketWorld, memberBucketWorld, PREFIX, SOURCE } from '../../support/members/buckets.ts';
+import { type MemberBucketFixture, PREFIX, SOURCE, startMemberBucketFixture } from '../../support/members/buckets.ts';
 
 const bytes = Buffer.from('a file');
 const item = { key: 'chain/x', size: bytes.length, sha256: sha256(bytes), kind: 'file' as const };
@@ -10,10 +10,10 @@ async function* body() {
   yield bytes;
 }
 
-let world: MemberBucketWorld;
+let world: MemberBucketFixture;
 const before = { ...process.env };
 beforeEach(async () => {
-  world = await memberBucketWorld();
+  world = await startMemberBucketFixture();
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' });
 });
 afterEach(async () => {

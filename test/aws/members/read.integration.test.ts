@@ -2,19 +2,19 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
 import { MemberRefused, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import {
-  addAndRead,
-  addOnly,
-  type MemberBucketWorld,
-  memberBucketWorld,
+  createAddAndReadPolicy,
+  isAllowedAddOnly,
+  type MemberBucketFixture,
   PREFIX,
+  startMemberBucketFixture,
 } from '../../support/members/buckets.ts';
 
 const never = AbortSignal.any([]);
 const bytes = Buffer.from('a chain file of many blocks');
-let world: MemberBucketWorld;
+let world: MemberBucketFixture;
 beforeEach(async () => {
-  world = await memberBucketWorld();
-  world.fake.memory.allows = addAndRead(world.fake.memory);
+  world = await startMemberBucketFixture();
+  world.fake.memory.allows = createAddAndReadPolicy(world.fake.memory);
   world.lay(`${PREFIX}chain/x`, bytes);
 });
 afterEach(() => world.stop());
@@ -27,7 +27,7 @@ const errorOf = (work: Promise<unknown> | undefined) => Promise.resolve(work).ca
 
 test('what is absent, and what is closed, S3 refuses alike: whether we may read tells which', async () => {
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([bytes, undefined, true]);
-  world.fake.memory.allows = addOnly;
+  world.fake.memory.allows = isAllowedAddOnly;
   expect([await read(), await read('chain/absent'), await mayRead()]).toEqual([undefined, undefined, false]);
 });
 

@@ -1,10 +1,10 @@
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
-import { addAndRead, memberBucketWorld, PREFIX, SOURCE } from '../../support/members/buckets.ts';
+import { createAddAndReadPolicy, PREFIX, SOURCE, startMemberBucketFixture } from '../../support/members/buckets.ts';
 
 /** With a canary of its own for each check. */
 async function bucket(kind: 'streaming' | 'copying', partsFrom = Number.MAX_SAFE_INTEGER, reads = false) {
-  const world = await memberBucketWorld({ partsFrom });
-  if (reads) world.fake.memory.allows = addAndRead(world.fake.memory);
+  const world = await startMemberBucketFixture({ partsFrom });
+  if (reads) world.fake.memory.allows = createAddAndReadPolicy(world.fake.memory);
   let now = Date.parse('2026-11-24T12:00:00Z');
   world.clock.now = () => new Date((now += 1000));
   return {

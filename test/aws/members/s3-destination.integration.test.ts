@@ -13,10 +13,16 @@ import {
 } from '../../../src/core/members/delivery.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { base64Crc64 } from '../../fakes/aws/crc64-nvme.ts';
+import { computeCrc64Base64 } from '../../fakes/aws/crc64-nvme.ts';
 import type { Fault } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
-import { addOnly, type MemberBucketWorld, memberBucketWorld, PREFIX, SOURCE } from '../../support/members/buckets.ts';
+import {
+  isAllowedAddOnly,
+  type MemberBucketFixture,
+  PREFIX,
+  SOURCE,
+  startMemberBucketFixture,
+} from '../../support/members/buckets.ts';
 
 const GIB = 1024 ** 3;
 const never = AbortSignal.any([]);
@@ -26,10 +32,10 @@ const item: Deliverable = { key: KEY, size: body.length, sha256: sha256(body), k
 const OURS_KEY = `arn:aws:kms:eu-central-1:999999999999:key/1`;
 const MEMBERS_KEY = `arn:aws:kms:eu-central-1:${OWNER}:key/1`;
 
-let world: MemberBucketWorld;
+let world: MemberBucketFixture;
 let streams: number;
 beforeEach(async () => {
-  world = await memberBucketWorld();
+  world = await startMemberBucketFixture();
   streams = 0;
   world.lay(SOURCE + KEY, body);
 });
@@ -48,7 +54,7 @@ const layLarge = () => world.lay(SOURCE + large.key, Buffer.from('large'), { cla
 const race = { status: 409, code: 'ConditionalRequestConflict' };
 
 type Proof = (held: Buffer) => Partial<Stored>;
-const byCrc64: Proof = (held) => ({ crc64nvme: base64Crc64(held) });
+const byCrc64: Proof = (held) => ({ crc64nvme: computeCrc64Base64(held) });
 const byCrc32: Proof = (held) => ({
   crc32: Buffer.from(crc32(held).toString(16).padStart(8, '0'), 'hex').toString('base64'),
 });
@@ -418,8 +424,8 @@ describe('the policy of the member', () => {
   test('is all that delivery needs: no read, list or delete is ever tried', async () => {
     const asked = new Set<string>();
     world.fake.memory.allows = (request) => {
-      if (!addOnly(request)) asked.add(request.operation);
-      return addOnly(request);
+      if (!isAllowedAddOnly(request)) asked.add(request.operation);
+      return isAllowedAddOnly(request);
     };
     for (const [, , send] of WAYS) await send();
     for (const [, , send] of WAYS) await send();

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 
 test('RDS says which databases have a standby, and which have read replicas', async () => {
-  const rds = fakeRds({ now: () => new Date() });
+  const rds = createFakeRds({ now: () => new Date() });
   rds.addInstance('alone', { MultiAZ: false, ReadReplicaDBInstanceIdentifiers: ['reports'] });
   rds.addInstance('pair', { MultiAZ: true });
   const member = (IsClusterWriter: boolean) => ({ DBInstanceIdentifier: `m-${IsClusterWriter}`, IsClusterWriter });

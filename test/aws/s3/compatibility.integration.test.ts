@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { testS3Compatibility } from '../../../src/aws/s3/compatibility.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
-import type { S3Answer, S3Request } from '../../fakes/aws/s3-memory.ts';
+import type { S3Request, S3Response } from '../../fakes/aws/s3-memory.ts';
 
 let fake: FaultyS3;
 let client: S3Client;
@@ -22,7 +22,7 @@ afterEach(async () => {
 const tried = (again?: boolean) => testS3Compatibility({ client, bucket: 'vault', prefix: 'acme' }, again);
 
 /** The server does otherwise than S3: `change` sees each request, and what S3 would do. */
-function otherwise(change: (request: S3Request, s3: (request: S3Request) => S3Answer) => S3Answer): void {
+function otherwise(change: (request: S3Request, s3: (request: S3Request) => S3Response) => S3Response): void {
   const s3 = fake.memory.answer;
   fake.memory.answer = (request) => change(request, s3);
 }
@@ -63,8 +63,8 @@ test('one that refuses every write is not blamed for its conditions', async () =
 });
 
 test('one whose listings are late is refused', async () => {
-  let before: S3Answer | undefined;
-  let now: S3Answer | undefined;
+  let before: S3Response | undefined;
+  let now: S3Response | undefined;
   otherwise((request, s3) => {
     if (request.operation !== 'ListObjectsV2') return s3(request);
     [before, now] = [now, s3(request)];

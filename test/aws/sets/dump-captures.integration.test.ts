@@ -7,8 +7,8 @@ import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { DumpOrder } from '../../../src/core/sets/dump-task.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import { getRunPrefix, getTaskResultKey } from '../../../src/vault/layout.ts';
-import { putResult, writeHeartbeat } from '../../../src/vault/sets/dump-records.ts';
-import { fakeEcs } from '../../fakes/aws/ecs.ts';
+import { writeDumpResult, writeHeartbeat } from '../../../src/vault/sets/dump-records.ts';
+import { createFakeEcs } from '../../fakes/aws/ecs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
 import type { Loopback } from '../../support/loopback.ts';
@@ -49,7 +49,7 @@ const captured = (key = KEY) =>
     ],
   });
 
-let ecs: ReturnType<typeof fakeEcs>;
+let ecs: ReturnType<typeof createFakeEcs>;
 let server: Loopback;
 let vault: MemoryVault;
 let client: ECSClient;
@@ -57,7 +57,7 @@ let minutes = 0;
 let pauses: number[] = [];
 
 beforeEach(async () => {
-  ecs = fakeEcs();
+  ecs = createFakeEcs();
   server = await serveAwsJson(ecs.operations);
   vault = new MemoryVault();
   [minutes, pauses] = [0, []];
@@ -76,7 +76,7 @@ const captures = (taskDefinition = place.taskDefinition) => {
   const pause = async (seconds: number) => pauses.push(seconds);
   return createDeployedCaptures({
     ends: { dump: createDumpTracker({ vault, ecs: client, clock }) },
-    sourceOf: () => createDumpTaskSource({ at: 'somewhere', database, place: at }, { ecs: client, clock, pause }),
+    findSource: () => createDumpTaskSource({ at: 'somewhere', database, placement: at }, { ecs: client, clock, pause }),
   });
 };
 
@@ -177,7 +177,7 @@ describe('waiting for a dump', () => {
 
   test('ends with the result, even of a task that ECS has forgotten, and hands over what lies in the vault', async () => {
     const given = await handle();
-    await putResult(vault, of, { status: 'captured', captured: captured() });
+    await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await vault.putOnce(KEY, Buffer.from('dump'));
     const forgotten = given.replace('task/dumps/0', 'task/dumps/9');
     expect(await poll(forgotten)).toEqual({ ended: true, progress: { bytes: 9 } });
@@ -186,7 +186,7 @@ describe('waiting for a dump', () => {
 
   test('tells the failure of the task by its name, message and remedy', async () => {
     const failure = { name: 'WrongPassword', message: 'db refuses backup', remedy: 'Correct the secret.' };
-    await putResult(vault, of, { status: 'failed', ...failure });
+    await writeDumpResult(vault, of, { status: 'failed', ...failure });
     await expect(poll()).rejects.toMatchObject({
       name: 'DumpFailed',
       message: expect.stringContaining('WrongPassword: db refuses'),
@@ -243,20 +243,20 @@ describe('finishing a dump', () => {
 
   test('without a result, or without what the result names, is a failure', async () => {
     await expect(finish()).rejects.toThrow('left no result');
-    await putResult(vault, of, { status: 'captured', captured: captured() });
+    await writeDumpResult(vault, of, { status: 'captured', captured: captured() });
     await expect(finish()).rejects.toThrow('not in the vault');
     await vault.putOnce(KEY, Buffer.from('dumped'));
     await expect(finish()).rejects.toThrow('with 4 bytes');
   });
 
   test('refuses a result that names what is not its own', async () => {
-    await putResult(vault, of, { status: 'captured', captured: captured(`${order.prefix}validator-app.dump`) });
+    await writeDumpResult(vault, of, { status: 'captured', captured: captured(`${order.prefix}validator-app.dump`) });
     await expect(finish()).rejects.toThrow('not its own');
   });
 
   test('refuses a result that was moved here from another attempt', async () => {
     const other = { ...of, fence: 2 } as typeof of;
-    await putResult(vault, other, { status: 'captured', captured: captured() });
+    await writeDumpResult(vault, other, { status: 'captured', captured: captured() });
     const moved = await vault.get(getTaskResultKey(other, 'participant'));
     await vault.putOnce(getTaskResultKey(of, 'participant'), moved ?? Buffer.of());
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });

@@ -14,7 +14,7 @@ import type { CaptureOrder, Encryption } from '../../../src/core/ports.ts';
 import { CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
+import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 
 let folder: string;
 let vault: Vault;
@@ -63,7 +63,7 @@ const captures = () => {
     ),
     participant: { kind: 'postgres', at: 'postgres://db/participant' },
   };
-  return createDeployedCaptures({ ends, sourceOf: (_, component) => sources[component] });
+  return createDeployedCaptures({ ends, findSource: (_, component) => sources[component] });
 };
 
 describe('captures in a Lambda', () => {
@@ -140,7 +140,7 @@ describe('a deployed source', () => {
     encryption,
     rds: createRdsClient('eu-central-1'),
     clock: { now: () => new Date(0) },
-    secrets: fakeSecretsManager().client,
+    secrets: createFakeSecretsManager().client,
     ecs: new ECSClient({ region: 'eu-central-1' }),
     place: undefined,
   });

@@ -6,8 +6,8 @@ import { CANDIDATE, promoteSecretVersion, storeCandidate } from '../../../src/aw
 import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
-import { failureOf, said } from '../../support/said.ts';
+import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
 
 const secretId = getIdentitiesSecretName('acme', 'validator-1');
 const run = { network: 'acme', node: 'validator-1', slot: '2026-11-21T10:00:00Z', fence: 1 };
@@ -16,14 +16,14 @@ const artifact = { key: 'sets/validator-1/runs/x/1/identities.json', sha256: sha
 
 /** The secret as the stack has made it. */
 function fakeWith() {
-  const fake = fakeSecretsManager();
+  const fake = createFakeSecretsManager();
   fake.add(secretId, PLACEHOLDER);
   return fake;
 }
 
 describe('storeCandidate', () => {
   test('leaves the placeholder current, and makes the identities only a candidate', async () => {
-    const fake = fakeSecretsManager();
+    const fake = createFakeSecretsManager();
     fake.add(secretId, PLACEHOLDER);
     const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
     expect(stored.versionId).not.toBe(stored.replaces);
@@ -35,7 +35,7 @@ describe('storeCandidate', () => {
   });
 
   test('puts the placeholder first into a secret without a version', async () => {
-    const fake = fakeSecretsManager();
+    const fake = createFakeSecretsManager();
     fake.addEmpty(secretId);
     const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSCURRENT']);
@@ -99,14 +99,14 @@ describe('storeCandidate', () => {
     fake.mock.on(PutSecretValueCommand).callsFake(({ SecretString }) => {
       throw Object.assign(new Error(`Value '${SecretString}' and ${body.toString()}`), { name: awsName });
     });
-    const error = await failureOf(storeCandidate(fake.client, secretId, run, body, artifact));
+    const error = await captureRejection(storeCandidate(fake.client, secretId, run, body, artifact));
     expect(error).toMatchObject({ name, kind });
-    expect(said(error)).not.toContain('sentinel-key');
+    expect(dumpError(error)).not.toContain('sentinel-key');
     expect(fake.countOf(secretId)).toBe(1);
   });
 
   test('a secret that nobody has deployed, and one scheduled for deletion, are told apart and left alone', async () => {
-    const missing = storeCandidate(fakeSecretsManager().client, secretId, run, body, artifact);
+    const missing = storeCandidate(createFakeSecretsManager().client, secretId, run, body, artifact);
     await expect(missing).rejects.toMatchObject({
       name: 'SecretUnusable',
       remedy: expect.stringContaining('deploy the stack'),

@@ -13,8 +13,8 @@ import { buildSnapshotTags, SnapshotReference } from '../../../src/core/snapshot
 import { sha256 } from '../../../src/io/digest.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always, until } from '../../fakes/snapshots/world.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus, holdStatusThen } from '../../fakes/snapshots/world.ts';
 
 const order: CaptureOrder = {
   network: NetworkName.parse('acme'),
@@ -31,12 +31,12 @@ const ID = buildSnapshotId(order, sha256);
 const TAGS = Object.entries(buildSnapshotTags(order, order.predecessors)).map(([Key, Value]) => ({ Key, Value }));
 
 let time: number;
-let rds: ReturnType<typeof fakeRds>;
+let rds: ReturnType<typeof createFakeRds>;
 let vault: MemoryVault;
 
 beforeEach(() => {
   time = Date.parse('2026-11-01T00:00:00Z');
-  rds = fakeRds({ now: () => new Date(time) });
+  rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger');
   vault = new MemoryVault();
 });
@@ -158,7 +158,7 @@ describe('a source', () => {
     ['inaccessible-encryption-credentials-recoverable', 'SourceUnusable'],
     ['on-holiday', 'UnknownStatus'],
   ])('that is %s ends in %s, and its state is named', async (status, name) => {
-    rds.addInstance('ledger', {}, always(status));
+    rds.addInstance('ledger', {}, holdStatus(status));
     await refused(name, status);
     expect(created()).toHaveLength(0);
   });
@@ -167,7 +167,7 @@ describe('a source', () => {
     rds.onCall(({ action }) => (action === 'CreateDBSnapshot' ? { code: 'InvalidDBInstanceState' } : undefined));
     await refused('DatabaseBusy', 'ledger');
     rds.onCall(() => undefined);
-    rds.addInstance('ledger', {}, always('storage-optimization'));
+    rds.addInstance('ledger', {}, holdStatus('storage-optimization'));
     await expect(start()).resolves.toContain(ID);
   });
 
@@ -216,7 +216,7 @@ describe('a poll', () => {
     ['deleting', 'SnapshotFailed'],
     ['paused', 'UnknownStatus'],
   ])('of a snapshot that is %s ends in %s', async (status, name) => {
-    rds.world.course = () => until(30, 'creating', always(status));
+    rds.world.course = () => holdStatusThen(30, 'creating', holdStatus(status));
     const handle = await start();
     await expect(ends().poll(handle, 0)).resolves.toMatchObject({ ended: false, lookAgainSeconds: 15 });
     pass(60);
@@ -294,5 +294,5 @@ describe('what proves a predecessor', () => {
 
 const turned = (status: string): void => {
   const snapshot = rds.world.snapshots.get(ID);
-  if (snapshot !== undefined) snapshot.course = always(status);
+  if (snapshot !== undefined) snapshot.course = holdStatus(status);
 };

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createLogWindowReader } from '../../../src/aws/snapshots/logs.ts';
 import { formatIsoSeconds, Instant } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { capturedTarget, type RdsPlace, restored } from '../../support/snapshots/rds-copies.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { captureRestoreTarget, type RdsFixture, runRestoreSteps } from '../../support/snapshots/rds-copies.ts';
 
 const DAY = 86_400_000;
 const SOURCES = [
@@ -13,11 +13,11 @@ const SOURCES = [
 
 let time: number;
 let rds: FakeRds;
-let place: RdsPlace;
+let place: RdsFixture;
 
 beforeEach(() => {
   time = Date.parse('2026-11-01T00:00:00Z');
-  rds = fakeRds({ now: () => new Date(time) });
+  rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger');
   rds.addCluster('aurora');
   place = {
@@ -47,7 +47,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
   });
 
   test('brings a deleted one back, of several with its name the newest', async () => {
-    const target = await capturedTarget({ kind, id }, `${id}-back`, place);
+    const target = await captureRestoreTarget({ kind, id }, `${id}-back`, place);
     time += DAY;
     remove(kind, id, 'db-old');
     if (kind === 'instance') rds.addInstance(id);
@@ -57,7 +57,7 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     const reach = await createLogWindowReader(place.client)({ kind, id });
     expect(reach).toMatchObject({ deleted: 'db-new', to: time });
     const log = { source: id, to: Instant.parse(formatIsoSeconds(time - 1000)), deleted: 'db-new' };
-    expect((await restored({ ...target, log }, place)).steps.at(-1)).toBe('done');
+    expect((await runRestoreSteps({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
   test('is missed by name where there is none', async () => {

@@ -5,17 +5,22 @@ import { Instant } from '../../../src/core/names.ts';
 import { buildRestoreTags, hasSnapshotTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
 import { listDroppedSettings } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
-import { capturedTarget, MANIFEST, type RdsPlace, restored } from '../../support/snapshots/rds-copies.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
+import {
+  captureRestoreTarget,
+  MANIFEST,
+  type RdsFixture,
+  runRestoreSteps,
+} from '../../support/snapshots/rds-copies.ts';
 
 let time: number;
 let rds: FakeRds;
-let place: RdsPlace;
+let place: RdsFixture;
 
 beforeEach(() => {
   time = Date.parse('2026-11-01T00:00:00Z');
-  rds = fakeRds({ now: () => new Date(time) });
+  rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger', { IAMDatabaseAuthenticationEnabled: true, DeletionProtection: true });
   rds.addCluster('aurora', {
     Port: 5433,
@@ -31,7 +36,7 @@ beforeEach(() => {
   };
 });
 
-const target = (source: RdsSource): Promise<RdsTarget> => capturedTarget(source, `${source.id}-node-1-1`, place);
+const target = (source: RdsSource): Promise<RdsTarget> => captureRestoreTarget(source, `${source.id}-node-1-1`, place);
 const asked = (action: string) => rds.log.filter((call) => call.action === action).map(({ params }) => params);
 const tagsOf = (of: RdsTarget) =>
   Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
@@ -39,7 +44,7 @@ const tagsOf = (of: RdsTarget) =>
 describe('a restore', () => {
   test('of an instance makes another one, set up as the old one was, and waits until it answers', async () => {
     const instance = await target({ kind: 'instance', id: 'ledger' });
-    const { steps, step } = await restored(instance, place);
+    const { steps, step } = await runRestoreSteps(instance, place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
     expect(step).toMatchObject({ endpoint: { host: expect.stringContaining('ledger-node-1-1'), port: 5432 } });
     expect(asked('RestoreDBInstanceFromDBSnapshot')).toEqual([
@@ -70,10 +75,10 @@ describe('a restore', () => {
     rds.addInstance('scaled', { DBClusterIdentifier: 'scaling', DBInstanceClass: 'db.serverless' });
     const cluster = await target({ kind: 'cluster', id: 'scaling' });
     expect(cluster.snapshot.settings.serverless).toEqual({ min: 2, max: 16 });
-    expect((await restored(cluster, place)).steps.at(-1)).toBe('done');
+    expect((await runRestoreSteps(cluster, place)).steps.at(-1)).toBe('done');
     const { serverless: _, ...settings } = cluster.snapshot.settings;
     const older = { ...cluster, beside: 'older-1', snapshot: { ...cluster.snapshot, settings } };
-    expect((await restored(older, place)).steps.at(-1)).toBe('done');
+    expect((await runRestoreSteps(older, place)).steps.at(-1)).toBe('done');
     expect(asked('RestoreDBClusterFromSnapshot').map((params) => params['ServerlessV2ScalingConfiguration'])).toEqual([
       { MinCapacity: '2', MaxCapacity: '16' },
       { MinCapacity: '0.5', MaxCapacity: '128' },
@@ -82,7 +87,7 @@ describe('a restore', () => {
 
   test('of an Aurora cluster adds an instance of the old writer’s class, without which nobody could reach it', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
-    const { steps, step } = await restored(cluster, place);
+    const { steps, step } = await runRestoreSteps(cluster, place);
     // RDS takes instances only into a cluster that is available.
     expect(steps).toEqual(['restore', 'wait', 'add-instance', 'wait', 'done']);
     expect(step).toMatchObject({ endpoint: { host: expect.stringContaining('aurora-node-1-1.cluster'), port: 5433 } });
@@ -108,7 +113,7 @@ describe('a restore', () => {
   });
 
   test('of a Multi-AZ cluster brings its instances with it, of the class that it is told', async () => {
-    const { steps, found } = await restored(await target({ kind: 'cluster', id: 'multi-az' }), place);
+    const { steps, found } = await runRestoreSteps(await target({ kind: 'cluster', id: 'multi-az' }), place);
     expect(steps).toEqual(['restore', 'wait', 'done']);
     expect(found?.members).toHaveLength(3);
     expect(asked('RestoreDBClusterFromSnapshot')).toMatchObject([{ DBClusterInstanceClass: 'db.m6gd.large' }]);
@@ -118,8 +123,8 @@ describe('a restore', () => {
   test('of a Multi-AZ cluster gets no public address, from a snapshot or to a point in time', async () => {
     const cluster = await target({ kind: 'cluster', id: 'multi-az' });
     const log = { source: 'multi-az', to: Instant.parse(new Date(time).toISOString()) };
-    await restored(cluster, place);
-    await restored({ ...cluster, beside: 'to-a-point', log }, place);
+    await runRestoreSteps(cluster, place);
+    await runRestoreSteps({ ...cluster, beside: 'to-a-point', log }, place);
     const calls = [...asked('RestoreDBClusterFromSnapshot'), ...asked('RestoreDBClusterToPointInTime')];
     expect(calls.map((params) => params['PubliclyAccessible'])).toEqual(['false', 'false']);
   });
@@ -131,8 +136,8 @@ describe('a restore', () => {
   ] as const)('of %s %s whose answer to %s is lost goes on with its own', async (kind, id, action) => {
     const own = await target({ kind, id });
     rds.onCall((call) => (call.action === action && asked(action).length === 1 ? 'answer lost' : undefined));
-    await expect(restored(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
-    expect((await restored(own, place)).steps.at(-1)).toBe('done');
+    await expect(runRestoreSteps(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
+    expect((await runRestoreSteps(own, place)).steps.at(-1)).toBe('done');
     // The call that is repeated before anybody has looked finds its own name, too.
     await createSnapshotCopies(place.client).restore(own, buildRestoreTags(MANIFEST, own));
     expect(rds.world.instances.size + rds.world.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
@@ -143,13 +148,13 @@ describe('a restore', () => {
     const own = await target({ kind, id });
     if (kind === 'instance') rds.addInstance(own.beside);
     else rds.addCluster(own.beside);
-    expect((await restored(own, place)).steps).toEqual(['taken']);
+    expect((await runRestoreSteps(own, place)).steps).toEqual(['taken']);
   });
 
   test('asks for nothing but what it makes and looks at', async () => {
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
     rds.log.length = 0;
-    await restored(cluster, place);
+    await runRestoreSteps(cluster, place);
     expect([...new Set(rds.log.map(({ action }) => action))].toSorted()).toEqual([
       'CreateDBInstance',
       'DescribeDBClusters',
@@ -183,7 +188,7 @@ describe('a snapshot that is to be restored', () => {
     rds.world.disabledKeys.add(own.snapshot.kmsKey ?? '');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'KMSKeyNotAccessible' });
     const snapshot = rds.world.snapshots.get(own.snapshot.id);
-    if (snapshot !== undefined) snapshot.course = always('creating');
+    if (snapshot !== undefined) snapshot.course = holdStatus('creating');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'InvalidDBSnapshotState' });
     expect(await copies.find(own)).toBeUndefined();
   });
@@ -235,8 +240,8 @@ describe('storage, tags and log exports', () => {
       const source = living.get('owned');
       if (source !== undefined) rds.world.retained.set('db-1', { ...source, name: 'owned', deletedAt: time });
       living.delete('owned');
-      await restored(fromSet, place);
-      await restored(toPoint, place);
+      await runRestoreSteps(fromSet, place);
+      await runRestoreSteps(toPoint, place);
       expect(restoreCalls()).toMatchObject([keptBy(fromSet), keptBy(toPoint)]);
       expect(restoreCalls().map(pickStorage)).toEqual([storage, storage]);
       expect(listDroppedSettings(fromSet.snapshot)).toEqual([]);
@@ -248,7 +253,7 @@ describe('storage, tags and log exports', () => {
     rds.addCluster('aurora', { ...OWNED, DBClusterMembers: members });
     rds.addInstance('writer', { DBClusterIdentifier: 'aurora', MonitoringInterval: 30 });
     const cluster = await target({ kind: 'cluster', id: 'aurora' });
-    await restored(cluster, place);
+    await runRestoreSteps(cluster, place);
     expect(asked('CreateDBInstance')).toMatchObject([{ DBParameterGroupName: 'ledger', Tags: keptBy(cluster).Tags }]);
     expect(listDroppedSettings(cluster.snapshot)).toEqual([
       expect.stringMatching(/by hand: its readers and replicas \(reader\); Enhanced Monitoring every 30 s$/),
@@ -260,7 +265,7 @@ describe('storage, tags and log exports', () => {
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };
     rds.addCluster('full', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', TagList, ...storage });
     const cluster = await target({ kind: 'cluster', id: 'full' });
-    await restored(cluster, place);
+    await runRestoreSteps(cluster, place);
     expect(restoreCalls()[0]?.['Tags']).toHaveLength(48);
     expect(listDroppedSettings(cluster.snapshot)).toEqual([
       expect.stringContaining('a storage throughput of 750 MiB/s; the tags tag-55, tag-56, tag-57'),

@@ -4,8 +4,8 @@ import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import { NotQuiet } from '../../../src/core/sets/quiesce.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
 
 const ledger: RdsSource = { kind: 'instance', id: 'ledger' };
 const aurora: RdsSource = { kind: 'cluster', id: 'aurora' };
@@ -30,7 +30,7 @@ let rds: FakeRds;
 
 beforeEach(() => {
   time = Date.parse('2026-11-01T00:00:00Z');
-  rds = fakeRds({ now: () => new Date(time) });
+  rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger');
   rds.addCluster('aurora');
 });
@@ -77,7 +77,7 @@ describe('servers whose writers are stopped', () => {
   });
 
   test('do not keep the writers stopped for longer than half an hour', async () => {
-    rds.world.course = () => always('creating');
+    rds.world.course = () => holdStatus('creating');
     await expect(capture([ledger, aurora])).rejects.toMatchObject({
       name: 'StoppedTooLong',
       message: expect.stringContaining('the snapshot of ledger, aurora was not available after 30 minutes'),
@@ -86,7 +86,7 @@ describe('servers whose writers are stopped', () => {
   });
 
   test('are given up if RDS fails to make a snapshot', async () => {
-    rds.world.course = () => always('failed');
+    rds.world.course = () => holdStatus('failed');
     await expect(capture([ledger])).rejects.toMatchObject({ name: 'SnapshotFailed' });
   });
 });

@@ -7,7 +7,7 @@ import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
 import { findEbsVolume } from '../../../src/core/sets/volumes-ebs.ts';
 import { parseVolumeReading } from '../../../src/protocols/volumes.ts';
-import { fakeEc2 } from '../../fakes/volumes/ec2.ts';
+import { createFakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
 const PARTICIPANT = 'vol-0000000a';
@@ -18,7 +18,7 @@ const reading = { status: 'known', role: 'participant', identity: null, counters
 
 /** An instance with a volume for each database and one that no run may touch. */
 function world() {
-  const ec2 = fakeEc2();
+  const ec2 = createFakeEc2();
   const on = (device: string) => ({ instance: 'i-00000001', device });
   ec2.volumes.set(PARTICIPANT, { ...on('/dev/sdf'), key: KEY });
   ec2.volumes.set(SEQUENCER, { ...on('/dev/sdg'), type: 'gp2' });
@@ -180,7 +180,7 @@ describe('the janitor of EBS snapshots', () => {
 });
 
 describe('a volume on EC2 is looked at before the writers stop', () => {
-  const look = (ec2: ReturnType<typeof fakeEc2>, ebs: string) =>
+  const look = (ec2: ReturnType<typeof createFakeEc2>, ebs: string) =>
     openEbs((region) => createEc2Deps(region, ec2.config)).look({ ebs, region: 'eu-central-1', readyWithin: 60 });
 
   test('and is fine', async () => {

@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { systemRetryTiming } from '../../../src/protocols/retry.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../support/chain/network-cli.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
-import { qbftSeal, type ToyChain, toyChain } from '../../support/chain/writer.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
 import '../../support/no-pauses.ts';
 
 /** Raft, blocks 0 to 17. */
@@ -12,8 +12,8 @@ let fork: ToyChain;
 let network: NetworkCli;
 
 beforeAll(async () => {
-  chain = await toyChain(withTimes(branch(18, 1), 0, 'ns'));
-  fork = await grown(chain, 6, withTimes(branch(20, 2), 6, 'ns'));
+  chain = await buildToyChain(withTimes(buildBranch(18, 1), 0, 'ns'));
+  fork = await extendChain(chain, 6, withTimes(buildBranch(20, 2), 6, 'ns'));
 });
 beforeEach(async () => {
   network = await openNetworkCli();
@@ -59,7 +59,7 @@ describe('a node that answers and keeps every new block from being exported', ()
 });
 
 test('QBFT nodes that all stand still at one block are named after an hour', async () => {
-  const qbft = await toyChain([{}, { seal: qbftSeal() }]);
+  const qbft = await buildToyChain([{}, { seal: buildQbftSeal() }]);
   await network.start([qbft, qbft]);
   await network.run(1, 'backup');
   expect((await network.run(1.5, 'backup')).json).toMatchObject({ code: 'SEALED', warnings: [] });

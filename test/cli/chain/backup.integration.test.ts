@@ -3,15 +3,15 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { members, sealedChain } from '../../support/chain/sealed-chain.ts';
-import { branch } from '../../support/chain/toy-network.ts';
-import { toyChain } from '../../support/chain/writer.ts';
+import { buildSealedChain, createMembers } from '../../support/chain/sealed-chain.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { password, startOwner } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 let nodes: EthereumNode[];
 let cwd: string;
@@ -19,15 +19,15 @@ let hashes: readonly string[];
 
 /** A monitor and two validators that serve one chain of 30 blocks over HTTP, of which 20 are there. */
 beforeEach(async () => {
-  const chain = await toyChain(branch(30, 1));
+  const chain = await buildToyChain(buildBranch(30, 1));
   ({ hashes } = chain);
   nodes = [];
   for (const dialect of ['quorum', 'geth', 'json-only'] as const) {
-    nodes.push(await ethereumNode({ blocks: chain.blocks, dialect, head: 19, silenceMs: 200 }));
+    nodes.push(await startFakeEthereumNode({ blocks: chain.blocks, dialect, head: 19, silenceMs: 200 }));
   }
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-chain-'));
   const [monitor, one, other] = nodes.map(({ url }) => url);
-  const keys = newKeys();
+  const keys = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   await writeFile(join(cwd, 'public-key.pem'), keys.publicKey);
   await writeFile(
@@ -57,8 +57,8 @@ const cli = (...args: string[]) => runCli([...args, '--json'], { cwd });
 
 /** A run while the monitor and a validator serve these blocks, with `genesis.json` in the config. */
 async function backupOf(blocks: readonly Uint8Array[]): Promise<{ readonly exit: number; readonly json: object }> {
-  await using monitor = await ethereumNode({ blocks, dialect: 'quorum' });
-  await using validator = await ethereumNode({ blocks, dialect: 'geth' });
+  await using monitor = await startFakeEthereumNode({ blocks, dialect: 'quorum' });
+  await using validator = await startFakeEthereumNode({ blocks, dialect: 'geth' });
   const config = join(cwd, 'ledgerhold.yaml');
   const text = (await readFile(config, 'utf8'))
     .replace(/\n {4}restore: .*/, '')
@@ -165,11 +165,13 @@ describe('the chain of a consortium', () => {
   });
 
   test('with its genesis in the config: a block without a quorum is not stored, and verify --deep says who committed', async () => {
-    const validators = await members(4);
+    const validators = await createMembers(4);
     const block = { protocol: 'qbft', validators } as const;
-    const grown = await sealedChain(Array.from({ length: 20 }, () => block));
+    const grown = await buildSealedChain(Array.from({ length: 20 }, () => block));
     const blocks = grown.slice(0, 12);
-    const short = await sealedChain(Array.from({ length: 12 }, () => ({ ...block, signers: validators.slice(2) })));
+    const short = await buildSealedChain(
+      Array.from({ length: 12 }, () => ({ ...block, signers: validators.slice(2) })),
+    );
     const genesis = { config: { qbft: {} }, gasLimit: 8_000_000, timestamp: 1_700_000_000 };
     await writeFile(join(cwd, 'genesis.json'), JSON.stringify(genesis));
     expect(await backupOf(short)).toMatchObject({ exit: 1, json: { error: { name: 'SealsWrong' } } });
@@ -190,8 +192,8 @@ describe('the chain of a consortium', () => {
   });
 
   test('is proven to be committed by an auditor who has the vault, the public key and the genesis', async () => {
-    const block = { protocol: 'qbft', validators: await members(4) } as const;
-    expect(await backupOf(await sealedChain(Array.from({ length: 12 }, () => block)))).toMatchObject({ exit: 0 });
+    const block = { protocol: 'qbft', validators: await createMembers(4) } as const;
+    expect(await backupOf(await buildSealedChain(Array.from({ length: 12 }, () => block)))).toMatchObject({ exit: 0 });
     await rm(join(cwd, 'ledgerhold.yaml'));
     await writeFile(join(cwd, 'ours.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000 }));
     await writeFile(join(cwd, 'other.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 1 }));
@@ -211,10 +213,10 @@ describe('the chain of a consortium', () => {
   });
 
   test('which Clique has reorganised is still committed by its signers', async () => {
-    const signers = await members(3);
+    const signers = await createMembers(3);
     /** Each signer waits for another one; from `at` on, they take turns in the other direction. */
     const chain = (length: number, at: number) =>
-      sealedChain(
+      buildSealedChain(
         Array.from({ length }, (_, n) => {
           const proposer = signers[(n < at ? n : 2 * at - n + 3 * length) % 3];
           return { protocol: 'clique', validators: signers, ...(proposer && { proposer }) } as const;
@@ -282,7 +284,7 @@ describe('the chain of a consortium', () => {
     expect(nodes.flatMap(({ requests }) => requests)).toEqual([]);
     const healthy = await cli('doctor');
     expect(healthy.stdout).toContain('has complete blocks, from genesis on');
-    const [foreign] = (await toyChain(branch(1, 9))).blocks;
+    const [foreign] = (await buildToyChain(buildBranch(1, 9))).blocks;
     nodes[2]?.spoil(0, { bytes: foreign ?? new Uint8Array(), hash: `0x${'9'.repeat(64)}` });
     const sick = await cli('doctor');
     expect(sick.exit).not.toBe(0);

@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from '@jest/globals';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 
 /** The commands of a document, in a folder, as somebody would paste them. */
 async function pasted(document: string, holding: string, cwd: string, replace: readonly [string, string][] = []) {
@@ -23,7 +23,7 @@ async function deliver({ cli }: ChainCli): Promise<void> {
 
 /** Thirteen files in two runs, and a member who has them all. */
 async function delivered(): Promise<ChainCli> {
-  const it = await chainCli(90);
+  const it = await startChainCli(90);
   it.node.setHead(40);
   expect((await it.cli('backup', '--slot', '2026-11-24T06:00:00Z')).exit).toBe(0);
   it.node.setHead(89);

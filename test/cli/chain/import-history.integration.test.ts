@@ -2,11 +2,11 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { branch } from '../../support/chain/toy-network.ts';
-import { toyChain } from '../../support/chain/writer.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 interface Told {
   history: { file: string; canonical_chain: boolean; start_block: { block: number }; end_block: { hash: string } }[];
@@ -24,12 +24,12 @@ const tell = () => writeFile(join(cwd, 'history.json'), JSON.stringify(told));
 
 /** A history of three files, as another service left it: 20 of 24 blocks that the node has. */
 beforeEach(async () => {
-  const chain = await toyChain(branch(24, 1));
+  const chain = await buildToyChain(buildBranch(24, 1));
   ({ blocks } = chain);
-  node = await ethereumNode({ blocks });
+  node = await startFakeEthereumNode({ blocks });
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-import-'));
   await mkdir(join(cwd, 'files'));
-  const keys = newKeys();
+  const keys = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   const of = (block: number) => ({
     block,

@@ -2,12 +2,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { FILES_PER_RUN } from '../../../src/core/chain/chain.ts';
-import { chainCli } from '../../support/chain/cli.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 describe('a chain that has more blocks than one run takes', () => {
   test('is said to go on, by the run and by status, and is exported to its end without another slot of the schedule', async () => {
-    await using it = await chainCli(FILES_PER_RUN + 7, () => new Date('2026-11-24T06:10:00Z'));
+    await using it = await startChainCli(FILES_PER_RUN + 7, () => new Date('2026-11-24T06:10:00Z'));
     const config = join(it.cwd, 'ledgerhold.yaml');
     await writeFile(config, (await readFile(config, 'utf8')).replace('blocksPerFile: 8', 'blocksPerFile: 1'));
     const first = await it.cli('backup', '--slot', '2026-11-24T06:00:00Z');

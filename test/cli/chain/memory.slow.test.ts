@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { toyChain, toyTransactions } from '../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../support/chain/writer.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
-import { mostMemory } from '../../support/memory.ts';
+import { measurePeakMemory } from '../../support/memory.ts';
 
 /** Of the files together: how little it takes depends on the machine. */
 const SIZE_MEGABYTES = 300;
@@ -19,7 +19,7 @@ async function megabytes(files: readonly string[]): Promise<number> {
     cwd: dir,
     stdio: 'ignore',
   });
-  return mostMemory(verify);
+  return measurePeakMemory(verify);
 }
 
 function threeOf(name: string, bytes: Uint8Array): string[] {
@@ -34,7 +34,9 @@ describe('memory, with three files', () => {
     ['gzip', (bytes: Uint8Array) => gzipSync(bytes, { level: 1 })],
     ['zstd', (bytes: Uint8Array) => zstdCompressSync(bytes)],
   ])('is less than the blocks of 100 MB in each, %s', async (name, compress) => {
-    const { blocks } = await toyChain(Array.from({ length: 50 }, (_, n) => ({ transactions: toyTransactions(n) })));
+    const { blocks } = await buildToyChain(
+      Array.from({ length: 50 }, (_, n) => ({ transactions: buildToyTransactions(n) })),
+    );
     const once = Buffer.concat(blocks);
     const bytes = Buffer.concat(Array.from({ length: Math.ceil(1e8 / once.length) }, () => once));
     expect(await megabytes(threeOf(name, compress(bytes)))).toBeLessThan(SIZE_MEGABYTES);
@@ -42,7 +44,7 @@ describe('memory, with three files', () => {
 
   test('is less than them with blocks of 9 MB', async () => {
     const huge = { transactions: [new Uint8Array(9_000_000).fill(3)] };
-    const { blocks } = await toyChain(Array.from({ length: 12 }, () => huge));
+    const { blocks } = await buildToyChain(Array.from({ length: 12 }, () => huge));
     expect(await megabytes(threeOf('huge', Buffer.concat(blocks)))).toBeLessThan(SIZE_MEGABYTES);
   });
 

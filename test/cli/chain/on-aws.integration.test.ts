@@ -7,11 +7,11 @@ import { getChainMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { findChainDeployment } from '../../../src/features/backup/chain/on-aws.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
-import { historyIn } from '../../support/chain/toy-history.ts';
+import { type FakeStepFunctions, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { DEPLOYMENT } from '../../support/cli/on-aws.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const MACHINE = buildStateMachineArn(DEPLOYMENT, getChainMachineName('acme', 'consortium'));
 
@@ -20,8 +20,8 @@ describe('backup of a chain that is deployed', () => {
   let here: ChainCli;
   const before = { ...process.env };
   beforeEach(async () => {
-    fake = await fakeStepFunctions(MACHINE);
-    here = await chainCli(20);
+    fake = await startFakeStepFunctions(MACHINE);
+    here = await startChainCli(20);
     await here.configure(`aws: { account: '${DEPLOYMENT.account}', region: ${DEPLOYMENT.region} }\n`);
     Object.assign(process.env, {
       AWS_ENDPOINT_URL_SFN: fake.endpoint,
@@ -37,8 +37,8 @@ describe('backup of a chain that is deployed', () => {
   });
 
   test('starts the deployed run, reads no block itself, and ends as the local verb does', async () => {
-    const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: newKeys(), network: 'acme' };
-    const history = await historyIn({ ...place, now: () => new Date() }, 20);
+    const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: generateKeys(), network: 'acme' };
+    const history = await createHistoryRunner({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {
       execution.enter('Claim the slot');
       execution.succeed(await history.run(JSON.parse(execution.input).run.slot));

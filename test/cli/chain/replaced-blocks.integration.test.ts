@@ -3,9 +3,15 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../../src/core/restore/chain-plan.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../support/chain/network-cli.ts';
-import { toyClient } from '../../support/chain/toy-client.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
-import { ibftSeal, qbftSeal, type ToyBlock, type ToyChain, toyChain } from '../../support/chain/writer.ts';
+import { installToyClient } from '../../support/chain/toy-client.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
+import {
+  buildIbftSeal,
+  buildQbftSeal,
+  buildToyChain,
+  type ToyBlock,
+  type ToyChain,
+} from '../../support/chain/writer.ts';
 import '../../support/no-pauses.ts';
 
 let network: NetworkCli;
@@ -15,17 +21,17 @@ beforeEach(async () => {
 afterEach(async () => await network[Symbol.asyncDispose]());
 
 type Consensus = (blocks: ToyBlock[], from: number) => ToyBlock[];
-const qbft: Consensus = (blocks) => blocks.map((block) => ({ ...block, seal: qbftSeal() }));
-const ibft: Consensus = (blocks) => blocks.map((block) => ({ ...block, seal: ibftSeal() }));
+const qbft: Consensus = (blocks) => blocks.map((block) => ({ ...block, seal: buildQbftSeal() }));
+const ibft: Consensus = (blocks) => blocks.map((block) => ({ ...block, seal: buildIbftSeal() }));
 const raft: Consensus = (blocks, from) => withTimes(blocks, from, 'ns');
 const plain: Consensus = (blocks) => blocks;
 
 /** Backs up blocks 0 to 11. The later branch has other blocks from 5 on, up to 17. */
 async function backUpEarlier(consensus: Consensus): Promise<{ earlier: ToyChain; later: ToyChain }> {
-  const earlier = await toyChain([{}, ...consensus(branch(11, 1), 1)]);
+  const earlier = await buildToyChain([{}, ...consensus(buildBranch(11, 1), 1)]);
   await network.start([earlier, earlier], 'blocksPerFile: 4');
   expect((await network.run(1, 'backup')).exit).toBe(0);
-  return { earlier, later: await grown(earlier, 5, consensus(branch(13, 2), 5)) };
+  return { earlier, later: await extendChain(earlier, 5, consensus(buildBranch(13, 2), 5)) };
 }
 
 const REPLACED = { first: 5, last: 11, set: 'consortium/1' };
@@ -82,7 +88,7 @@ describe('replaced blocks', () => {
       expect(await plan(set, `${n}.json`)).toEqual([earlier.hashes[11], true]);
     }
     await writeFile(join(network.cwd, 'genesis.json'), '{"config":{}}');
-    const client = ['--genesis', 'genesis.json', '--binary', (await toyClient(network.cwd)).binary];
+    const client = ['--genesis', 'genesis.json', '--binary', (await installToyClient(network.cwd)).binary];
     const apply = ['restore', 'apply', '0.json', '--to', 'node', '--dry-run', '--accept', 'other-branch', ...client];
     expect((await network.run(3, ...apply)).json).toMatchObject({ code: 'PREVIEWED', plan: { head: { number: 11 } } });
     expect(await plan('latest', 'latest.json')).toEqual([later.hashes[17], undefined]);

@@ -2,13 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
-import { type ToyChain, toyChain } from '../../support/chain/writer.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
+import { buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 import '../../support/no-pauses.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const HEAD = 99;
 let chain: ToyChain;
@@ -16,10 +16,10 @@ let cwd: string;
 let nodes: EthereumNode[];
 
 beforeEach(async () => {
-  chain = await toyChain(branch(HEAD + 1, 1));
+  chain = await buildToyChain(buildBranch(HEAD + 1, 1));
   nodes = [];
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-doctor-'));
-  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
 });
 afterEach(async () => {
   for (const node of nodes) await node[Symbol.asyncDispose]();
@@ -27,7 +27,7 @@ afterEach(async () => {
 });
 
 async function node(blocks = chain.blocks): Promise<EthereumNode> {
-  const made = await ethereumNode({ blocks });
+  const made = await startFakeEthereumNode({ blocks });
   nodes.push(made);
   return made;
 }
@@ -118,7 +118,7 @@ describe('doctor', () => {
     expect((await cli(['backup', '--slot', 'first'])).exit).toBe(0);
     monitor.setHead(50);
     expect((await complaints()).told).toContain('fail NodeBehind');
-    const others = [await toyChain(branch(40, 2)), await grown(chain, 1, branch(40, 3))];
+    const others = [await buildToyChain(buildBranch(40, 2)), await extendChain(chain, 1, buildBranch(40, 3))];
     for (const { blocks } of others) {
       const other = await node(blocks);
       await configure(other.url, [other.url]);
@@ -162,7 +162,7 @@ describe('a node that asks who calls', () => {
   /** Stands before a node, and lets through who sends this header. */
   const guarded = async (to: string, wanted: string) =>
     serve(async (request, response) => {
-      const body = await bodyOf(request);
+      const body = await readRequestBody(request);
       if (request.headers.authorization !== wanted) return void response.writeHead(401).end('who are you');
       const headers = { 'content-type': 'application/json' };
       const answer = await fetch(to, { method: 'POST', headers, body });

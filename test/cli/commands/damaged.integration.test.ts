@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getLeaseKey, getManifestKey } from '../../../src/vault/layout.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { backupToy, newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const now = () => new Date('2026-11-01T09:00:00Z');
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'] as const;
@@ -16,9 +16,9 @@ describe('one damaged byte', () => {
 
   beforeEach(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-damaged-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     for (const slot of SLOTS) {
-      await backupToy({ vault: createFolderVault(join(cwd, 'vault')), keys, now: () => new Date(slot) }, slot);
+      await runToyBackup({ vault: createFolderVault(join(cwd, 'vault')), keys, now: () => new Date(slot) }, slot);
     }
     await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });

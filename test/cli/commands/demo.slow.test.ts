@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findAnvil } from '../../../src/cli/demo/network/anvil.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
-import { ended, type Said } from '../../support/cli/world.ts';
+import { type ProgramResult, waitForResult } from '../../support/cli/world.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const run = promisify(execFile);
@@ -70,7 +70,7 @@ const hasPostgres = () =>
     },
   };
   /** The node is back where the set was taken, which is before the damage, and goes on. */
-  function showsARestore(json: Said['json']): void {
+  function showsARestore(json: ProgramResult['json']): void {
     expect(json['restore']).toMatchObject(RESTORE);
     const { offsets } = json['restore'] as { offsets: Record<'lost' | 'restored' | 'reached', string> };
     expect(Number(offsets.restored)).toBeGreaterThan(0);
@@ -88,10 +88,10 @@ const hasPostgres = () =>
   const prove = () => {
     const at = '.ledgerhold/demo';
     const trust = ['--vault', `${at}/vault`, '--public-key', `${at}/public-key.pem`];
-    return ended(start(['verify', '--all', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
+    return waitForResult(start(['verify', '--all', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
   };
 
-  async function showsTheValidator(said: Said): Promise<void> {
+  async function showsTheValidator(said: ProgramResult): Promise<void> {
     expect(said).toMatchObject({ status: 0, json: SHOWN });
     expect(said.stderr).toContain('stand-in');
     // Nothing is left running, and nothing but what one can look at: a vault of this run and what opens it.
@@ -108,7 +108,7 @@ const hasPostgres = () =>
   withNodes(
     'shows a backup, its proof, two kinds of damage found, a drill, a chain of real nodes, and a restore',
     async () => {
-      const said = await ended(start(['demo', '--json']));
+      const said = await waitForResult(start(['demo', '--json']));
       await showsTheValidator(said);
       expect(said.json['chain']).toMatchObject(CHAIN);
       expect(said.stderr).toMatch(/ConsensusStalled: .*bank-b NodeUnavailable/);
@@ -120,7 +120,7 @@ const hasPostgres = () =>
   );
 
   test('shows all but the chain with what npm installs for a user and without PostgreSQL, and names what is missing', async () => {
-    const said = await ended(start(['demo', '--json', '--pglite'], join(installed, 'dist/ledgerhold.js')));
+    const said = await waitForResult(start(['demo', '--json', '--pglite'], join(installed, 'dist/ledgerhold.js')));
     await showsTheValidator(said);
     expect(said.json).toMatchObject({ chain: null, restore: null });
     expect(said.stderr).toContain('left out: npm has not installed @foundry-rs/anvil');
@@ -134,7 +134,7 @@ const hasPostgres = () =>
       child.stderr.on('data', (text: Buffer) => {
         if (text.includes(moment)) child.kill('SIGINT');
       });
-      expect(await ended(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
+      expect(await waitForResult(child)).toMatchObject({ status: 130, json: { ok: false, code: 'INTERRUPTED' } });
       expect(await running()).toEqual([]);
       expect(await leftovers()).toEqual([]);
     },

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { signWebhookBody } from '../../../src/features/serve/notify.ts';
-import { type CliWorld, cliWorld, ended } from '../../support/cli/world.ts';
-import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/world.ts';
+import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { soon } from '../../support/processes.ts';
-import { describeWithMount, onSmallDisk } from '../../support/small-disk.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';
 
 const run = promisify(execFile);
 const built = existsSync(join(import.meta.dirname, '../../../dist/ledgerhold.js'));
@@ -29,7 +29,7 @@ interface Call {
 async function listener(calls: Call[]): Promise<Loopback> {
   return serve((request, response) => {
     const header = (name: string) => request.headers[`ledgerhold-${name}`]?.toString();
-    void bodyOf(request).then((body) => {
+    void readRequestBody(request).then((body) => {
       calls.push({
         path: request.url ?? '',
         body,
@@ -42,7 +42,7 @@ async function listener(calls: Call[]): Promise<Loopback> {
 }
 
 describeHere('serve', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   let listening: Loopback;
   const calls: Call[] = [];
   const env = { HOOK_SECRET: 'shared' };
@@ -65,7 +65,7 @@ notify:
     (await world.run(['sets', '--vault', vault])).json['sets'] as { set: string; state: string }[];
 
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
     listening = await listener(calls);
     await writeFile(
       join(world.folder, 'tell.mjs'),
@@ -94,9 +94,9 @@ notify:
 
   test('runs slot after slot, lets old sets expire in both vaults, and ends with 143 when it is terminated', async () => {
     const server = world.start(['serve', '--config', await configFor('loop', '3 seconds')], env);
-    const over = ended(server);
+    const over = waitForResult(server);
     try {
-      await soon(async () => (await setsIn('./loop-2')).length >= 6 || undefined, 'six sets', 500);
+      await pollUntilDefined(async () => (await setsIn('./loop-2')).length >= 6 || undefined, 'six sets', 500);
     } finally {
       server.kill('SIGTERM');
     }
@@ -140,7 +140,7 @@ notify:
   describeWithMount('on a small disk', () => {
     test('does not start a run whose set will not fit, leaves nothing half-written, and goes on when there is room', () => {
       const disk = join(world.folder, 'full');
-      return onSmallDisk(disk, '64m', async () => {
+      return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('full', '3 seconds', './full/vault');
         expect((await once(config)).status).toBe(0);
         const { bavail, bsize } = await statfs(disk);
@@ -162,7 +162,7 @@ notify:
     test('--once tells once that the vault cannot be written, and once that it can', () => {
       const disk = join(world.folder, 'frozen');
       const remount = (mode: string) => run('mount', ['-o', `remount,${mode}`, disk]);
-      return onSmallDisk(disk, '64m', async () => {
+      return withSmallDisk(disk, '64m', async () => {
         heard();
         const config = await configFor('frozen', '1 week', './frozen/vault');
         await remount('ro');
@@ -179,7 +179,7 @@ notify:
 
     test('lets old sets expire where not a byte is free, and goes on in their room', () => {
       const disk = join(world.folder, 'no-byte');
-      return onSmallDisk(disk, '64m', async () => {
+      return withSmallDisk(disk, '64m', async () => {
         const config = await configFor('no-byte', '3 seconds', './no-byte/vault');
         for (const slot of ['one', 'two', 'three']) {
           expect((await world.run(['backup', '--config', config, '--slot', slot])).status).toBe(0);

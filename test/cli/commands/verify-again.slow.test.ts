@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 /** Each run leaves five objects, and a checkpoint is kept from 1,000 on. */
 const RUNS = 205;
@@ -14,7 +14,7 @@ let cwd = '';
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-again-'));
   const vault = new MemoryVault();
-  const keys = newKeys();
+  const keys = generateKeys();
   const history = new ToyHistory(vault, keys.signer);
   for (let run = 0; run < RUNS; run++) await history.seal(Buffer.from(`${run}`));
   for (const [key, bytes] of vault.objects) {

@@ -5,14 +5,14 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { plainDump } from '../../support/sets/canton-dumps.ts';
+import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
 import {
-  appFacts,
+  buildAppFacts,
+  buildLedgerFacts,
+  buildRows,
   CANTON_ROLES,
-  ledgerFacts,
-  offsetText,
-  recordedFacts,
-  rows,
+  formatStoreOffset,
+  loadRecordedFacts,
 } from '../../support/sets/canton-facts.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-dumps-'));
@@ -24,20 +24,20 @@ const write = (name: string, content: string | Uint8Array) => writeFileSync(join
 /** The recorded sequencer, as if it belonged to another network. */
 const elsewhere = (facts: Facts): Facts => ({
   ...facts,
-  sequencer_synchronizer_configuration: rows({ physical_synchronizer_id: `other::1220${'cd'.repeat(32)}::35-0` }),
+  sequencer_synchronizer_configuration: buildRows({ physical_synchronizer_id: `other::1220${'cd'.repeat(32)}::35-0` }),
 });
 
 beforeAll(() => {
   for (const set of ['a', 'b'] as const) {
-    for (const role of CANTON_ROLES) write(`${set}-${role}`, plainDump(recordedFacts(set)[role]));
+    for (const role of CANTON_ROLES) write(`${set}-${role}`, renderPlainDump(loadRecordedFacts(set)[role]));
   }
-  const { participant, sequencer } = recordedFacts('a');
-  write('other-sequencer', plainDump(elsewhere(sequencer)));
-  write('no-position', plainDump({ ...participant, lapi_parameters: rows() }));
-  write('cut', plainDump(participant).slice(0, -200));
-  write('app-223', plainDump(appFacts(['0', offsetText(223n)])));
-  write('app-225', plainDump(appFacts(['0', offsetText(225n)])));
-  write('validator', plainDump(ledgerFacts('224')));
+  const { participant, sequencer } = loadRecordedFacts('a');
+  write('other-sequencer', renderPlainDump(elsewhere(sequencer)));
+  write('no-position', renderPlainDump({ ...participant, lapi_parameters: buildRows() }));
+  write('cut', renderPlainDump(participant).slice(0, -200));
+  write('app-223', renderPlainDump(buildAppFacts(['0', formatStoreOffset(223n)])));
+  write('app-225', renderPlainDump(buildAppFacts(['0', formatStoreOffset(225n)])));
+  write('validator', renderPlainDump(buildLedgerFacts('224')));
   write('shop', '--\n-- PostgreSQL database dump\n--\n\n--\n-- PostgreSQL database dump complete\n--\n\n');
   write('empty.gz', gzipSync(''));
   write('notes.txt', 'The backup runs at night.');
@@ -77,7 +77,7 @@ describe('verify --dumps', () => {
   test('finds each database in a dump of a whole server', async () => {
     const dumps = (['b-sequencer', 'b-participant'] as const).map((name) => {
       const [set, role] = name.split('-') as ['b', 'sequencer' | 'participant'];
-      return `--\n-- Database "${role}" dump\n--\n\n\\connect ${role}\n\n${plainDump(recordedFacts(set)[role])}`;
+      return `--\n-- Database "${role}" dump\n--\n\n\\connect ${role}\n\n${renderPlainDump(loadRecordedFacts(set)[role])}`;
     });
     const begin = '--\n-- PostgreSQL database cluster dump\n--\n\nCREATE ROLE node;\n\n';
     const end = '--\n-- PostgreSQL database cluster dump complete\n--\n\n';

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { historyIn } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 describe('verify of a vault with members', () => {
@@ -16,12 +16,12 @@ describe('verify of a vault with members', () => {
 
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-members-'));
-    const { vault, join: joinAs, joinReadable, run, readBack } = deliveryWorld();
+    const { vault, join: joinAs, joinReadable, run, readBack } = createDeliveryFixture();
     const keys = { signer: unprovenSigner, publicKey: await unprovenSigner.publicKeyPem(), privateKey: '' };
     const now = () => new Date('2026-11-01T00:00:00Z');
-    const history = await historyIn({ vault, keys, network: 'acme', now }, 1);
+    const history = await createHistoryRunner({ vault, keys, network: 'acme', now }, 1);
     await history.run('one');
-    history.node.chain = await grown(history.node.chain, 1, branch(1, 1));
+    history.node.chain = await extendChain(history.node.chain, 1, buildBranch(1, 1));
     await history.run('two');
     await joinReadable('bank-a');
     await joinAs('bank-b');

@@ -9,14 +9,14 @@ import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../..
 import { sha256 } from '../../../src/io/digest.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { chainCli } from '../../support/chain/cli.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { worldOnAws } from '../../support/cli/on-aws.ts';
-import { toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { startAwsFixture } from '../../support/cli/on-aws.ts';
+import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';
 
-let on: Awaited<ReturnType<typeof worldOnAws>>;
+let on: Awaited<ReturnType<typeof startAwsFixture>>;
 beforeEach(async () => {
-  on = await worldOnAws();
+  on = await startAwsFixture();
 });
 afterEach(() => on[Symbol.asyncDispose]());
 
@@ -40,7 +40,7 @@ const editConfig = async (change: (text: string) => string) => {
 
 /** A set of one snapshot of so many GiB. */
 async function setOf(gibibytes: number): Promise<void> {
-  const steps = toySteps(on.world, toyRun('2026-11-01T00:00:00Z'));
+  const steps = createToySteps(on.world, buildToyRun('2026-11-01T00:00:00Z'));
   const { captures } = steps.ports;
   const finish = async (handle: string) => {
     const order = JSON.parse(handle) as CaptureOrder;
@@ -153,7 +153,7 @@ members:
   }
 
   test('is of each that has a bucket on AWS: the history as it is once, and a month of runs as large as the newest', async () => {
-    await using chain = await chainCli(24);
+    await using chain = await startChainCli(24);
     await chain.configure(REST);
     const membersOf = async (...args: string[]) =>
       ((await chain.cli('plan', ...args)).json() as { cost: CostNouns & { members: MemberNouns[] } }).cost.members;

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Client } from 'pg';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type DemoNetwork, demoNetwork } from '../../support/sets/demo-network.ts';
+import { type DemoNetwork, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 
@@ -14,7 +14,7 @@ describeWithPostgres('the causal load', () => {
   let network: DemoNetwork;
   let folder: string;
   beforeAll(async () => {
-    network = await demoNetwork();
+    network = await startPostgresDemoNetwork();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   });
   afterAll(async () => {
@@ -51,7 +51,7 @@ describeWithPostgres('the causal load', () => {
 
 describeWithPostgres('a causal load whose database goes away', () => {
   test('says so to whoever waits', async () => {
-    const network = await demoNetwork();
+    const network = await startPostgresDemoNetwork();
     const admin = new Client({ connectionString: network.server.url('postgres') });
     await admin.connect();
     await admin.query(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'validator'`);

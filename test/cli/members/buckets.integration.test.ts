@@ -11,7 +11,7 @@ import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';
-import { addOnly, NOW } from '../../support/members/buckets.ts';
+import { isAllowedAddOnly, NOW } from '../../support/members/buckets.ts';
 
 const US = '999999999999';
 const ROLE = `arn:aws:iam::${US}:role/ledgerhold-acme_Delivery`;
@@ -24,7 +24,7 @@ let s3: FaultyS3;
 const before = { ...process.env };
 beforeEach(async () => {
   s3 = await startFaultyS3();
-  s3.memory.allows = addOnly;
+  s3.memory.allows = isAllowedAddOnly;
   sts.reset();
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'of-this-machine', AWS_SECRET_ACCESS_KEY: 'b' });
   process.env['AWS_ENDPOINT_URL_S3'] = s3.endpoint;

@@ -8,10 +8,10 @@ import { isDeliveryDue } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
-import { fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { DEPLOYMENT } from '../../support/cli/on-aws.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const CONFIG = `network: acme
 vault: { folder: ./vault }
@@ -29,15 +29,15 @@ members:
 `;
 const machineOf = (name: string) => buildStateMachineArn(DEPLOYMENT, name);
 
-let fake: Awaited<ReturnType<typeof fakeStepFunctions>>;
+let fake: Awaited<ReturnType<typeof startFakeStepFunctions>>;
 let cwd: string;
 const before = { ...process.env };
 beforeEach(async () => {
-  fake = await fakeStepFunctions(machineOf(getDeliveryMachineName('acme')));
+  fake = await startFakeStepFunctions(machineOf(getDeliveryMachineName('acme')));
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-delivery-'));
   await mkdir(join(cwd, 'bank-b'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
-  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
   Object.assign(process.env, {
     AWS_ENDPOINT_URL_SFN: fake.endpoint,
     AWS_ACCESS_KEY_ID: 'key',

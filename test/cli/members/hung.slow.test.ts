@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
 
 const MEMBERS = ['bank-a', 'bank-b', 'bank-hung'];
@@ -15,7 +15,7 @@ const MEMBERS = ['bank-a', 'bank-b', 'bank-hung'];
 let world: ChainCli;
 let running: ChildProcess | undefined;
 beforeEach(async () => {
-  world = await chainCli(24);
+  world = await startChainCli(24);
   expect((await world.cli('serve', '--once')).exit).toBe(0);
   for (const member of MEMBERS) {
     await mkdir(join(world.cwd, member));

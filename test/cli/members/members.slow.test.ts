@@ -15,10 +15,10 @@ import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { appendReadBack, loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
-import { addOnly } from '../../support/members/buckets.ts';
+import { isAllowedAddOnly } from '../../support/members/buckets.ts';
 
 let world: ChainCli;
 let now: Date;
@@ -31,7 +31,7 @@ const BUCKET = ['--bucket', 'b-u-c', '--region', 'eu-central-1', '--account', '3
 
 beforeEach(async () => {
   now = new Date('2026-11-01T00:00:00Z');
-  world = await chainCli(24, () => now);
+  world = await startChainCli(24, () => now);
   for (const member of ['bank-a', 'bank-b']) await mkdir(join(world.cwd, member));
   await cli('backup');
 });
@@ -326,7 +326,7 @@ describe('members of a network on one machine', () => {
   test('a bucket that was emptied is found by its next check, and filled once it is registered again', async () => {
     const before = { ...process.env };
     const s3 = await startFaultyS3();
-    s3.memory.allows = addOnly;
+    s3.memory.allows = isAllowedAddOnly;
     s3.memory.owners.set('b-u-c', '333333333333');
     Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' });
     const add = ['members', 'add', 'bank-a', ...BUCKET, '--endpoint', s3.endpoint, '--deliver'];

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { readMemberVersions } from '../../../src/vault/members/members.ts';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
@@ -19,7 +19,7 @@ const filesOf = (node: string) =>
   );
 
 beforeEach(async () => {
-  world = await chainCli(24);
+  world = await startChainCli(24);
   await mkdir(join(world.cwd, 'bank-a'));
   await cli('backup');
   await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');

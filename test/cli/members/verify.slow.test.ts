@@ -5,10 +5,15 @@ import { CreateBucketCommand, DeleteObjectCommand, PutBucketPolicyCommand, PutOb
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import type { HistoryWorld } from '../../support/chain/toy-history.ts';
+import type { HistoryFixture } from '../../support/chain/toy-history.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { findVersitygw, newAccount, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
-import { deliver, otherStory, threeRuns } from '../../support/members/copy.ts';
+import {
+  createVersitygwAccount,
+  findVersitygw,
+  startVersitygw,
+  type Versitygw,
+} from '../../support/emulators/versitygw.ts';
+import { copyMemberFiles, createThreeRunHistory, forkHistory } from '../../support/members/copy.ts';
 
 const binary = findVersitygw();
 
@@ -19,24 +24,24 @@ if (binary === undefined) {
 } else {
   describe('a member’s bucket on versitygw', () => {
     let server: Versitygw;
-    let world: HistoryWorld;
+    let world: HistoryFixture;
     let cwd: string;
-    const members: Record<string, Awaited<ReturnType<typeof newAccount>>> = {};
+    const members: Record<string, Awaited<ReturnType<typeof createVersitygwAccount>>> = {};
 
     beforeAll(async () => {
       server = await startVersitygw(binary);
-      world = await threeRuns();
+      world = await createThreeRunHistory();
       cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-member-'));
       await writeFile(join(cwd, 'public-key.pem'), world.keys.publicKey);
       for (const [id, from] of [
         ['bank-a', world.vault],
-        ['bank-b', await otherStory(world)],
+        ['bank-b', await forkHistory(world)],
       ] as const) {
-        const account = await newAccount(server, id);
+        const account = await createVersitygwAccount(server, id);
         members[id] = account;
         const client = createS3Client({ ...server, credentials: account });
         await client.send(new CreateBucketCommand({ Bucket: id }));
-        await deliver(from, createS3Vault({ client, bucket: id, prefix: prefixOf(id) }));
+        await copyMemberFiles(from, createS3Vault({ client, bucket: id, prefix: prefixOf(id) }));
         client.destroy();
       }
     });

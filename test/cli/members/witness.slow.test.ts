@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 let world: ChainCli;
@@ -15,7 +15,7 @@ const filesOf = async (member: string) =>
 
 beforeEach(async () => {
   now = new Date('2026-11-01T00:00:30Z');
-  world = await chainCli(32, () => now);
+  world = await startChainCli(32, () => now);
   world.node.setHead(23);
   for (const member of ['bank-a', 'bank-b']) await mkdir(join(world.cwd, member));
   await cli('backup');

@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { barProgress } from '../../../src/cli/render/bars.ts';
+import { createBarProgress } from '../../../src/cli/render/bars.ts';
 
 /** A terminal, as far as bars are drawn on it: everything that was ever written. */
 function terminal() {
@@ -19,7 +19,7 @@ function terminal() {
 
 test('nothing spins before it has begun, and what never began is not done', async () => {
   const { sink, seen } = terminal();
-  const bars = barProgress(sink, ['first', 'second', 'third']);
+  const bars = createBarProgress(sink, ['first', 'second', 'third']);
   bars.begin('first');
   const marks = (name: string) => new Set(seen().flatMap((line) => new RegExp(`(\\S+) ${name}`).exec(line)?.[1] ?? []));
   while (marks('first').size < 4) await sleep(50);

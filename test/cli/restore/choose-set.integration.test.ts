@@ -8,15 +8,15 @@ import { writeSecretFile } from '../../../src/features/restore/secret-files.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'];
 const components = ['app', 'participant'].map((name) => ({ component: name, role: name }));
 const readings = {
-  app: reading('app', 'ingested-offset', 5),
-  participant: reading('participant', 'ledger-end', 7),
+  app: buildReading('app', 'ingested-offset', 5),
+  participant: buildReading('participant', 'ledger-end', 7),
   // What the toys are called in their own protocol.
-  ledger: reading('participant', 'ledger-end', 7),
+  ledger: buildReading('participant', 'ledger-end', 7),
 };
 
 describe('the set that a restore takes', () => {
@@ -39,7 +39,7 @@ describe('the set that a restore takes', () => {
 
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     await writeFile(join(cwd, 'own.pem'), keys.publicKey);
     const run = Run.shape.components.parse(components);
     for (const slot of SLOTS) {
@@ -47,7 +47,7 @@ describe('the set that a restore takes', () => {
       // A minute for each glance at the clock: a set's captures start well before it is sealed.
       const now = () => new Date(Date.parse(slot) + 60_000 * minutes++);
       const world = { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now };
-      await backupToy(world, slot, { protocol: 'canton', components: run }, readings);
+      await runToyBackup(world, slot, { protocol: 'canton', components: run }, readings);
     }
     const entries = await readdir(join(cwd, 'vault'), { recursive: true, withFileTypes: true });
     for (const entry of entries.filter((each) => each.isFile())) {
@@ -135,7 +135,7 @@ describe('the set that a restore takes', () => {
 describe('a vault that holds other nodes too', () => {
   test('is asked for the config’s only node, unless another is named', async () => {
     const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     const run = Run.shape.components.parse(components);
     const world = {
       vault: createFolderVault(join(cwd, 'vault')),
@@ -144,7 +144,7 @@ describe('a vault that holds other nodes too', () => {
       now: () => new Date(SLOTS[0] ?? ''),
     };
     for (const node of ['toy-1', 'toy-2']) {
-      await backupToy(
+      await runToyBackup(
         world,
         SLOTS[0] ?? '',
         { protocol: 'canton', components: run, node: NodeName.parse(node) },

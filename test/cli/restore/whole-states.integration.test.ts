@@ -14,7 +14,7 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
-import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'];
 const ROLES = ['app', 'participant'];
@@ -42,7 +42,7 @@ describe('restore plan --lost reads the bytes of what it chooses', () => {
   // Some tests damage it.
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-whole-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     await writeFile(join(folder, 'own.pem'), keys.publicKey);
     await writeFile(join(folder, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
     const own = (name: string) => `${name}: { postgres: { url: "postgres://canton@localhost/${name}?host=/nowhere" } }`;
@@ -54,8 +54,8 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     const components = Run.shape.components.parse(ROLES.map((role) => ({ component: role, role })));
     for (const [index, slot] of SLOTS.entries()) {
       const readings = {
-        app: reading('app', 'ingested-offset', 10 * index + 5),
-        participant: reading('participant', 'ledger-end', 10 * index + 7),
+        app: buildReading('app', 'ingested-offset', 10 * index + 5),
+        participant: buildReading('participant', 'ledger-end', 10 * index + 7),
       };
       const world = {
         vault: createFolderVault(join(folder, 'vault')),
@@ -63,7 +63,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
         protocol: canton,
         now: () => new Date(slot),
       };
-      await backupToy(world, slot, { node: NodeName.parse('bank'), protocol: 'canton', components }, readings);
+      await runToyBackup(world, slot, { node: NodeName.parse('bank'), protocol: 'canton', components }, readings);
     }
   });
   afterEach(() => rm(folder, { recursive: true }));
@@ -84,7 +84,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
       };
       const { decisions } = await chooseVerifiedStates(ctx, found, {
         verify: { ...prove, vault: { ...vault, read } },
-        laws,
+        invariants: laws,
         repairedFirst: [],
         withRepairs: false,
         addStates: (parts) => parts,

@@ -8,14 +8,14 @@ import { type OpenRegistry, openRegistry } from '../../../src/features/members/r
 import { createDeliveryRound } from '../../../src/features/serve/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
-import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 
 let world: ChainCli;
 let now: Date;
 beforeEach(async () => {
   now = new Date('2026-11-01T00:00:30Z');
-  world = await chainCli(24, () => now);
+  world = await startChainCli(24, () => now);
   for (const member of ['bank-a', 'bank-b']) {
     await mkdir(join(world.cwd, member));
     await world.cli('members', 'add', member, '--folder', member, '--deliver');

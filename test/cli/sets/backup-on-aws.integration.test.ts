@@ -8,13 +8,13 @@ import { openAllExecutions, openNodeExecutions } from '../../../src/features/bac
 import type { TerminationSignal } from '../../../src/features/shared/interrupted.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { DEPLOYMENT, stepsFor, worldOnAws } from '../../support/cli/on-aws.ts';
+import { createExecutionSteps, DEPLOYMENT, startAwsFixture } from '../../support/cli/on-aws.ts';
 
 // Each follows real calls to a server on loopback, with pauses between them.
 
-let on: Awaited<ReturnType<typeof worldOnAws>>;
+let on: Awaited<ReturnType<typeof startAwsFixture>>;
 beforeEach(async () => {
-  on = await worldOnAws();
+  on = await startAwsFixture();
 });
 afterEach(() => on[Symbol.asyncDispose]());
 
@@ -23,7 +23,7 @@ const cli = (args: readonly string[], onStart?: (send: (signal: TerminationSigna
 
 /** A run as the deployed steps would make it. */
 async function play(execution: FakeExecution): Promise<void> {
-  const steps = stepsFor(on.world, execution);
+  const steps = createExecutionSteps(on.world, execution);
   execution.enter('Claim the slot');
   const claimSlot = await steps.claim(execution.arn);
   if (claimSlot.outcome !== 'taken') return execution.succeed({ claimSlot });
@@ -65,7 +65,7 @@ describe('backup of a node that is deployed', () => {
     await cli(['backup', '--slot', 'a']);
     expect((await cli(['backup', '--slot', 'a'])).json()).toMatchObject({ code: 'ALREADY_SEALED', set: 'toy-1/1' });
     on.fake.onStart = async (execution) => {
-      await stepsFor(on.world, execution).claim('somebody else');
+      await createExecutionSteps(on.world, execution).claim('somebody else');
       await play(execution);
     };
     const running = await cli(['backup', '--slot', 'b']);
@@ -88,7 +88,7 @@ describe('backup of a node that is deployed', () => {
 
   test('does not call a set good that the stack took of another instance than the config names', async () => {
     const playOn = (instance: string) => async (execution: FakeExecution) => {
-      const steps = stepsFor(on.world, execution);
+      const steps = createExecutionSteps(on.world, execution);
       steps.ports.captures.source = () => ({ kind: 'rds', at: `rds:instance:${instance}` });
       const claimSlot = await steps.claim(execution.arn);
       await steps.capture();
@@ -108,7 +108,7 @@ describe('backup of a node that is deployed', () => {
 
   test('warns, and ends with 0, if it can read manifests but no receipts', async () => {
     on.fake.onStart = async (execution) => {
-      const steps = stepsFor(on.world, execution);
+      const steps = createExecutionSteps(on.world, execution);
       const claimSlot = await steps.claim(execution.arn);
       await steps.capture();
       const sealManifest = await steps.seal();
@@ -203,7 +203,7 @@ describe('status of a node that is deployed', () => {
   test('says what runs, since when and where it is; and nothing when it has ended', async () => {
     expect(await statusOf()).toMatchObject({ inProgress: null });
     await started(async (execution) => {
-      await stepsFor(on.world, execution).claim(execution.arn);
+      await createExecutionSteps(on.world, execution).claim(execution.arn);
       execution.enter('Poll the capture', { ticket: { component: 'app' } });
     });
     expect(await statusOf()).toMatchObject({
@@ -216,7 +216,7 @@ describe('status of a node that is deployed', () => {
 
   test('tells an execution that died while its lease lives as failed, and not as running', async () => {
     await started(async (execution) => {
-      await stepsFor(on.world, execution).claim(execution.arn);
+      await createExecutionSteps(on.world, execution).claim(execution.arn);
       execution.end('ABORTED');
     });
     expect(await statusOf()).toMatchObject({
@@ -228,7 +228,7 @@ describe('status of a node that is deployed', () => {
 
   test('does not take a run for dead because the list of executions lacks it yet', async () => {
     await started(async (execution) => {
-      await stepsFor(on.world, execution).claim(execution.arn);
+      await createExecutionSteps(on.world, execution).claim(execution.arn);
     });
     on.fake.unlisted = true;
     expect(await statusOf()).toMatchObject({ inProgress: { run: 's1', step: 'claimed' }, running: [{ slot: 's1' }] });
@@ -236,7 +236,7 @@ describe('status of a node that is deployed', () => {
 
   test('goes by the vault alone where Step Functions cannot be asked, and says so', async () => {
     await started(async (execution) => {
-      await stepsFor(on.world, execution).claim(execution.arn);
+      await createExecutionSteps(on.world, execution).claim(execution.arn);
     });
     on.fake.plan('ListExecutions', { status: 400, type: 'AccessDeniedException' });
     expect(await statusOf()).toMatchObject({

@@ -2,11 +2,11 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { runCli } from '../../support/cli/cli.ts';
-import { worldOnAws } from '../../support/cli/on-aws.ts';
+import { startAwsFixture } from '../../support/cli/on-aws.ts';
 
-let on: Awaited<ReturnType<typeof worldOnAws>>;
+let on: Awaited<ReturnType<typeof startAwsFixture>>;
 beforeEach(async () => {
-  on = await worldOnAws();
+  on = await startAwsFixture();
 });
 afterEach(() => on[Symbol.asyncDispose]());
 

@@ -18,13 +18,13 @@ import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { describeWith, programsOf } from '../../support/emulators/emulator.ts';
+import { describeWithEmulator, findEmulatorBin } from '../../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../../support/emulators/moto.ts';
-import { event, volumeDatabases } from '../../support/sets/volume-databases.ts';
+import { appendEvent, startVolumeDatabases } from '../../support/sets/volume-databases.ts';
 
 const ZONE = 'us-east-1b';
 
-describeWith('moto', 'databases on EBS volumes, by Moto', (python) => {
+describeWithEmulator('moto', 'databases on EBS volumes, by Moto', (python) => {
   const before = { ...process.env };
   let moto: Moto;
   let server: ThrowawayPostgres;
@@ -69,8 +69,8 @@ nodes:
   };
 
   beforeAll(async () => {
-    [moto, server] = await Promise.all([startMoto(python, []), volumeDatabases()]);
-    await event(server, 1000);
+    [moto, server] = await Promise.all([startMoto(python, []), startVolumeDatabases()]);
+    await appendEvent(server, 1000);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-ebs-'));
     const { endpoint, region } = moto.connection;
     Object.assign(process.env, {
@@ -116,7 +116,7 @@ nodes:
 
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     const { deployment, seq } = planned.json['plan'] as RestorePlan;
-    const PATH = [programsOf('aws-cli'), process.env['PATH']].join(delimiter);
+    const PATH = [findEmulatorBin('aws-cli'), process.env['PATH']].join(delimiter);
     for (const { run } of deployment.stop.filter((step) => !step.run.startsWith('#'))) {
       await promisify(execFile)('sh', ['-ec', run], { cwd: folder, env: { ...process.env, PATH } });
     }

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
-import { identitiesDump } from '../../support/sets/identities.ts';
+import { buildIdentitiesDump } from '../../support/sets/identities.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const ROLES = ['participant', 'mediator', 'sequencer'];
@@ -66,7 +66,7 @@ ${ROLES.map(component).join('\n')}
   test('takes dumps of a Splice validator however old they are, and later ones after them', async () => {
     const [own = ''] = JSON.parse(readFileSync(join(cwd, 'positions.json'), 'utf8')).a.participant.common_node_id;
     await using validator = await serve((_request, response) =>
-      response.end(JSON.stringify({ ...identitiesDump(), id: `PAR::${own}` })),
+      response.end(JSON.stringify({ ...buildIdentitiesDump(), id: `PAR::${own}` })),
     );
     const config = readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8');
     const splice = `protocol: splice

@@ -8,12 +8,12 @@ import type { Client } from 'pg';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { privateChain, storePayload, TESSERA_SCHEMA } from '../../support/chain/private-payloads.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildPrivateChain, storePayload, TESSERA_SCHEMA } from '../../support/chain/private-payloads.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const HIGHEST = 600;
 
@@ -23,7 +23,7 @@ describeWithPostgres('a chain with Tessera in its config', () => {
   let client: Client;
   let cwd: string;
   let identity: string;
-  let world: Awaited<ReturnType<typeof privateChain>>;
+  let world: Awaited<ReturnType<typeof buildPrivateChain>>;
   let head = -1;
 
   /** The payload of the next block is stored, and then the nodes have the block. */
@@ -37,16 +37,16 @@ describeWithPostgres('a chain with Tessera in its config', () => {
 
   beforeEach(async () => {
     server = await startThrowawayPostgres();
-    client = await connectTo(server.url('postgres'));
+    client = await connectPostgres(server.url('postgres'));
     await client.query(TESSERA_SCHEMA);
-    world = await privateChain(HIGHEST);
+    world = await buildPrivateChain(HIGHEST);
     nodes = [];
     for (const dialect of ['quorum', 'geth'] as const) {
-      nodes.push(await ethereumNode({ blocks: world.chain.blocks, dialect, head: 0, silenceMs: 200 }));
+      nodes.push(await startFakeEthereumNode({ blocks: world.chain.blocks, dialect, head: 0, silenceMs: 200 }));
     }
     head = -1;
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-payloads-'));
-    const keys = newKeys();
+    const keys = generateKeys();
     const age = await generateAgeIdentity();
     identity = age.identity;
     await writeFile(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });

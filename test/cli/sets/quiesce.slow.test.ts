@@ -10,12 +10,12 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { soon } from '../../support/processes.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const recordings = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithRecordings =
@@ -72,7 +72,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
   };
   const script = (name: string) => promisify(execFile)('sh', [name], { cwd, env: env() });
   const heightNow = async (): Promise<number> => {
-    const client = await connectTo(server.url('sequencer'));
+    const client = await connectPostgres(server.url('sequencer'));
     try {
       return Number((await client.query<{ max: string }>(HEIGHT)).rows[0]?.max);
     } finally {
@@ -81,14 +81,14 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
   };
   const writes = async (): Promise<boolean> => {
     const before = await heightNow();
-    return soon(async () => (await heightNow()) > before || undefined, 'a new block');
+    return pollUntilDefined(async () => (await heightNow()) > before || undefined, 'a new block');
   };
 
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-quiesce-'));
     await createKeyFile(join(cwd, 'signing-key.pem'));
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     for (const component of COMPONENTS) {
       await admin.query(`CREATE DATABASE ${component}`);
       const dump = join(recordings ?? '', 'canton', `a-${component}.dump`);
@@ -134,7 +134,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
 
   test('makes no set if somebody else may still write, and starts the writers again', async () => {
     const before = await setsOf(cli);
-    const other = await connectTo(`${server.url('participant')}?application_name=forgotten`);
+    const other = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const result = (await cli('backup', '--json')).json();
     await other.end();
     expect(result).toMatchObject({
@@ -199,14 +199,14 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
 
     beforeAll(async () => {
       const { hostname, port } = new URL(server.url('postgres'));
-      rds = fakeRds({
+      rds = createFakeRds({
         now: () => new Date(),
         calls: {
           // One server stands for the instance, and for those that are restored.
           DescribeDBInstances: (params, world) => {
             for (const instance of world.instances.values()) {
               Object.assign(instance.shape, { Endpoint: { Address: hostname, Port: Number(port) } });
-              instance.course = always('available');
+              instance.course = holdStatus('available');
             }
             return databaseCalls['DescribeDBInstances']?.(params, world) ?? {};
           },
@@ -249,7 +249,7 @@ describeWithRecordings('a backup that stops the writers of a real Canton network
       [
         'has gone before RDS has finished',
         async () => {
-          const client = await connectTo(server.url('sequencer'));
+          const client = await connectPostgres(server.url('sequencer'));
           await client.query(WRITER.slice(0, WRITER.indexOf('\\')));
           await client.end();
           isFinished = true;

@@ -9,8 +9,13 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
-import { asked, event, SAFE, volumeDatabases } from '../../support/sets/volume-databases.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
+import {
+  appendEvent,
+  CRASH_SAFE_SETTINGS,
+  queryValue,
+  startVolumeDatabases,
+} from '../../support/sets/volume-databases.ts';
 
 const run = promisify(execFile);
 describeWithPostgres('a database on a persistent volume', () => {
@@ -32,8 +37,8 @@ describeWithPostgres('a database on a persistent volume', () => {
   const snapshots = async () => (await readdir(inCluster('snapshots'))).filter((file) => file.endsWith('.json'));
 
   beforeAll(async () => {
-    server = await volumeDatabases();
-    await event(server, 1000);
+    server = await startVolumeDatabases();
+    await appendEvent(server, 1000);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-volumes-'));
     await chmod(folder, 0o755);
     await mkdir(inCluster('claims'), { recursive: true });
@@ -69,7 +74,7 @@ nodes:
 
   test('is refused while somebody may write to it, and no snapshot is left', async () => {
     const before = await snapshots();
-    const writer = await connectTo(`${server.url('participant')}?application_name=forgotten`);
+    const writer = await connectPostgres(`${server.url('participant')}?application_name=forgotten`);
     const { json } = await cli('backup');
     await writer.end();
     expect(json).toMatchObject({ code: 'NOT_QUIET', error: { message: expect.stringContaining('forgotten') } });
@@ -77,8 +82,8 @@ nodes:
   });
 
   test.each([
-    ['fsync', { ...SAFE, fsync: 'off' }],
-    ['full_page_writes', { ...SAFE, full_page_writes: 'off' }],
+    ['fsync', { ...CRASH_SAFE_SETTINGS, fsync: 'off' }],
+    ['full_page_writes', { ...CRASH_SAFE_SETTINGS, full_page_writes: 'off' }],
   ])('is refused before the writers stop if its server has %s off', async (name, settings) => {
     const other = await startThrowawayPostgres({ settings });
     const participant = { PARTICIPANT: other.url('postgres') };
@@ -124,7 +129,7 @@ nodes:
     await rename(inCluster('lost'), inCluster(`snapshots/${snapshot}`));
     const without = await runCli(['verify', '--deep', '--json'], { cwd: folder, env: { ...env(), PATH: '/nowhere' } });
     expect([without.exit, without.json()]).toMatchObject([3, { sets: [{ findings: [{ code: 'VOLUME_UNSEEN' }] }] }]);
-    await event(server, 2000);
+    await appendEvent(server, 2000);
 
     const planned = await cli('restore', 'plan', '--out', 'plan.json');
     expect(planned.exit).toBe(0);
@@ -164,7 +169,7 @@ nodes:
       exit: 0,
       json: { code: 'RESTORED' },
     });
-    expect(await asked(server.url('sequencer'), 'SELECT max(height) AS value FROM seq_block_height')).toBe('1000');
+    expect(await queryValue(server.url('sequencer'), 'SELECT max(height) AS value FROM seq_block_height')).toBe('1000');
     expect(await cli('restore', 'plan', '--only', 'participant', '--out', 'only.json')).toMatchObject({ exit: 0 });
     expect(await cli('restore', 'apply', 'only.json', '--fenced')).toMatchObject({
       exit: 0,

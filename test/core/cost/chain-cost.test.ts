@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
 import { type ChainLoad, estimateChainCosts, listChainRunStates } from '../../../src/core/cost/chain-cost.ts';
 import { getRegionPrices } from '../../../src/core/cost/prices.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const definition = parseAllowedMachine(emitted('chain'));
+const definition = parseAllowedMachine(loadBuiltWorkflow('chain'));
 const { prices } = getRegionPrices('eu-central-1');
 /** Four runs a day. */
 const chain: ChainLoad = { onAws: true, everySeconds: 21_600, run: { files: 2, bytes: 5e6 }, storedBytes: 1e9 };

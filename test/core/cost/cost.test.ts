@@ -8,10 +8,10 @@ import type { LocalCaptures } from '../../../src/features/backup/capture/capture
 import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { healthy, newKeys, toyCaptures, toyProtocol, toyRun } from '../../support/sets/toy-sets.ts';
-import { emitted } from '../../support/workflows.ts';
+import { buildToyRun, createToyCaptures, generateKeys, healthy, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const definition = parseAllowedMachine(emitted('backup'));
+const definition = parseAllowedMachine(loadBuiltWorkflow('backup'));
 const { prices } = getRegionPrices('eu-central-1');
 
 const validator: NodeLoad = {
@@ -56,27 +56,27 @@ async function counted(extra: number, polls: number) {
     Object.assign(requests, { reads: 0, writes: 0 });
     const looks = new Map<string, number>();
     const captures: LocalCaptures = {
-      ...toyCaptures(vault, healthy, now),
+      ...createToyCaptures(vault, healthy, now),
       poll: async (handle) => {
         looks.set(handle, (looks.get(handle) ?? 0) + 1);
         return { ended: looks.get(handle) === polls, progress: { bytes: 0 } };
       },
       stop: async () => {},
     };
-    const keys = { signer: KEYS.signer, holderGone: () => false, lookupProtocol: () => protocol };
+    const keys = { signer: KEYS.signer, isHolderGone: () => false, lookupProtocol: () => protocol };
     const runtime = createBackupRuntime(
-      emitted('backup'),
+      loadBuiltWorkflow('backup'),
       { vault, clock: { now }, captures, ...keys },
       ({ kind, step }) => {
         if (kind === 'started') steps.set(step, (steps.get(step) ?? 0) + 1);
       },
     );
     const components = [...names, 'app', 'ledger'].map((component) => ({ component, role: component }));
-    await runtime.backup(toyRun(slot, { components, reason: 'manual' } as never), { executionId: slot });
+    await runtime.backup(buildToyRun(slot, { components, reason: 'manual' } as never), { executionId: slot });
   }
   return { steps, requests, shape: { waves: [extra + 1, 1], polls }, edges: extra + 1 };
 }
-const KEYS = newKeys();
+const KEYS = generateKeys();
 
 function callsByStep(shape: BackupShape): Record<string, number> {
   const called = listBackupStates(definition, shape).flatMap((state) =>

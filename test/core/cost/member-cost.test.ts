@@ -5,21 +5,21 @@ import {
   countDeliveryReceipts,
   countDeliveryRequests,
   countDeliveryTransitions,
+  type DeliveryVolume,
   POLL_REQUESTS,
-  type Shipment,
 } from '../../../src/core/cost/member-calls.ts';
 import { estimateMemberCost, type MemberLoad } from '../../../src/core/cost/member-cost.ts';
 import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const { prices } = getRegionPrices('eu-central-1');
 /** 10,000 files of 60 MB, and four a day. */
-const history: Shipment = { manifests: 10_000, records: 10_000, files: 10_000, objects: 50_000, bytes: 600e9 };
-const run: Shipment = { manifests: 1, records: 1, files: 1, objects: 5, bytes: 60e6 };
+const history: DeliveryVolume = { manifests: 10_000, records: 10_000, files: 10_000, objects: 50_000, bytes: 600e9 };
+const run: DeliveryVolume = { manifests: 1, records: 1, files: 1, objects: 5, bytes: 60e6 };
 const load: MemberLoad = {
   member: 'bank-a',
   elsewhere: false,
@@ -37,7 +37,7 @@ const lineOf = (what: string, more: Partial<MemberLoad> = {}) => cost(more).line
 const COUNTED = { get: 'reads', list: 'writes', stat: 'writes', putOnce: 'writes' } as const;
 
 async function counted(manifests: number, files: number, before: number, chainFiles = true) {
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   for (let n = 0; n < before; n++) await world.history.seal(Buffer.from(`before ${n}`));
   await world.join('bank-a');
   await world.act('bank-a', { what: 'set', chainFiles });
@@ -102,7 +102,10 @@ describe('what is counted of a delivery', () => {
   });
 
   test('are the states of the definition that runs', () => {
-    const { States, StartAt } = emitted('member-delivery') as { States: Record<string, object>; StartAt: string };
+    const { States, StartAt } = loadBuiltWorkflow('member-delivery') as {
+      States: Record<string, object>;
+      StartAt: string;
+    };
     expect(countDeliveryTransitions(run)).toBe(Object.keys(States).length);
     const turns = countDeliveryTransitions({ ...run, objects: 100_000 }) - countDeliveryTransitions(run);
     // Each further turn enters the task and the choice again, and not the end.

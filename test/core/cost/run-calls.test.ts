@@ -2,9 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
 import { countPolls } from '../../../src/core/cost/cost.ts';
 import { listBackupStates, type RunScenario, walkStates } from '../../../src/core/cost/run-calls.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const backup = emitted('backup');
+const backup = loadBuiltWorkflow('backup');
 const transitions = (waves: readonly number[], polls: number) => listBackupStates(backup, { waves, polls }).length;
 
 /** Events in an execution's history: 2 for itself and for each item, 5 for a Lambda's call, 4 for a Map, 2 for another state. */
@@ -41,7 +41,7 @@ describe('the transitions of a backup', () => {
   });
 
   test('and of a look at 1,000 nodes, whose names fill a quarter of a state at most', () => {
-    const events = eventsOf(emitted('retention'), 1000, { countItems: () => 1000, matchesRule: () => false });
+    const events = eventsOf(loadBuiltWorkflow('retention'), 1000, { countItems: () => 1000, matchesRule: () => false });
     expect(events).toBeGreaterThan(1000);
     expect(events).toBeLessThan(10_000);
     const nodes = Array.from({ length: 1000 }, (_, n) => `${n}-`.padEnd(24, 'x'));

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { validateBucketClaim } from '../../../src/core/members/bucket-names.ts';
+import { validateSubmittedBucket } from '../../../src/core/members/bucket-names.ts';
 
 const claim = { bucket: 'bank-a-ledger', region: 'eu-central-1', account: '111111111111' };
 const names = (more: Partial<typeof claim> & { kmsKey?: string }) =>
-  validateBucketClaim({ ...claim, ...more }).map(({ name }) => name);
+  validateSubmittedBucket({ ...claim, ...more }).map(({ name }) => name);
 
 describe('what a member says of its bucket', () => {
   test.each(['abc', 'bank-a-ledger', '1-bank', 'a'.repeat(63)])('%s can be the name of one', (bucket) => {

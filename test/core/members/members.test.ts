@@ -2,9 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import { EMPTIED } from '../../../src/core/members/check-reports.ts';
 import {
   applyMemberAction,
+  MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
-  SUSPENDED_BY_HAND,
 } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
 
@@ -62,10 +62,10 @@ describe('the life of a member', () => {
   });
 
   test('what an operator has spoken, no fault that comes after it takes back', () => {
-    const byHand = [...registered, { what: 'suspend', fault: fault(SUSPENDED_BY_HAND) } as const];
+    const byHand = [...registered, { what: 'suspend', fault: fault(MANUAL_SUSPENSION_FAULT) } as const];
     expect(after(...byHand, { what: 'suspend', fault: fault('ACCESS_DENIED') })).toMatchObject({
       state: 'suspended',
-      fault: { name: SUSPENDED_BY_HAND },
+      fault: { name: MANUAL_SUSPENSION_FAULT },
     });
     expect(after(...byHand, { what: 'resume' })).toMatchObject({ state: 'active' });
   });

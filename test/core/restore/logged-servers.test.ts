@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { computeServerDelays, expandToSharedServers } from '../../../src/core/restore/logged-servers.ts';
 import { buildServerSteps } from '../../../src/core/restore/server-steps.ts';
-import { numbers } from '../../support/numbers.ts';
+import { createSeededRandom } from '../../support/numbers.ts';
 
 const PAIRS = [
   ['app', 'participant'],
@@ -27,7 +27,7 @@ describe('servers that come back by their logs', () => {
   });
 
   test('are in order however the databases are spread, or are refused because two servers read from each other', () => {
-    const random = numbers(5);
+    const random = createSeededRandom(5);
     let refused = 0;
     for (let round = 0; round < 500; round += 1) {
       const serverOf = new Map(IDS.map((id) => [id, `server-${random.below(3)}`]));

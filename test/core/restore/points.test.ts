@@ -10,7 +10,7 @@ import {
   type Logged,
 } from '../../../src/core/restore/points.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
-import { numbers } from '../../support/numbers.ts';
+import { createSeededRandom } from '../../support/numbers.ts';
 
 const logged = (id: string, role: string, from: number, to: number): Logged => ({
   id,
@@ -99,7 +99,7 @@ describe('points in time', () => {
   });
 
   test('never put a reader after its source, whatever has a log and whatever is lost', () => {
-    const random = numbers(17);
+    const random = createSeededRandom(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;
     const delayOf = createRoleDelayLookup(canton.laws, 10);

@@ -35,30 +35,30 @@ export async function startAwsAccount(): Promise<AwsAccount> {
     const body = Buffer.concat(chunks).toString();
     const [, target = ''] = String(incoming.headers['x-amz-target'] ?? '').split('.');
     account.calls.push(target);
-    const { status, json } = answerJson(account, target, JSON.parse(body) as Record<string, string>);
+    const { status, json } = handleAction(account, target, JSON.parse(body) as Record<string, string>);
     outgoing.writeHead(status, { 'content-type': 'application/x-amz-json-1.1' }).end(JSON.stringify(json));
   };
   return account;
 }
 
-const refused = (type: string) => ({ status: 400, json: { __type: type, message: 'the fake says so' } });
+const buildErrorResponse = (type: string) => ({ status: 400, json: { __type: type, message: 'the fake says so' } });
 
-function answerJson(account: AwsAccount, action: string, input: Record<string, string>) {
-  if (account.denied.has(action)) return refused('AccessDeniedException');
+function handleAction(account: AwsAccount, action: string, input: Record<string, string>) {
+  if (account.denied.has(action)) return buildErrorResponse('AccessDeniedException');
   if (action === 'DescribeSecret') {
     const secret = account.secrets.get(input['SecretId'] ?? '');
-    if (secret === undefined) return refused('ResourceNotFoundException');
+    if (secret === undefined) return buildErrorResponse('ResourceNotFoundException');
     const deleted = secret.deleted === undefined ? {} : { DeletedDate: secret.deleted.getTime() / 1000 };
     return { status: 200, json: { ARN: input['SecretId'], VersionIdsToStages: secret.versions, ...deleted } };
   }
   const key = account.keys.get(input['KeyId'] ?? '');
-  if (action !== 'DescribeKey' && action !== 'GetPublicKey') return refused('AccessDeniedException');
-  if (key === undefined) return refused('NotFoundException');
+  if (action !== 'DescribeKey' && action !== 'GetPublicKey') return buildErrorResponse('AccessDeniedException');
+  if (key === undefined) return buildErrorResponse('NotFoundException');
   if (action === 'DescribeKey') {
     const deletion = key.deletion === undefined ? {} : { DeletionDate: key.deletion.getTime() / 1000 };
     return { status: 200, json: { KeyMetadata: { KeyId: input['KeyId'], KeyState: key.state, ...deletion } } };
   }
-  if (key.state !== 'Enabled') return refused('KMSInvalidStateException');
+  if (key.state !== 'Enabled') return buildErrorResponse('KMSInvalidStateException');
   const PublicKey = key.publicKey?.toString('base64');
   return { status: 200, json: { KeyId: input['KeyId'], KeySpec: 'ECC_NIST_P256', PublicKey } };
 }

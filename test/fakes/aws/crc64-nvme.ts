@@ -8,7 +8,7 @@ const TABLE = Uint32Array.from({ length: 512 }, (_, at) => {
 });
 
 /** Computes CRC-64/NVME in S3's format: 8 big-endian bytes as base64. */
-export function base64Crc64(body: Uint8Array): string {
+export function computeCrc64Base64(body: Uint8Array): string {
   let high = -1;
   let low = -1;
   for (const byte of body) {

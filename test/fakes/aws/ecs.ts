@@ -22,11 +22,11 @@ interface FakeTask {
 }
 
 /** Behaves as `ecs.md` says. `launch` starts a container's program, where there is one. */
-export function fakeEcs(launch: (environment: Environment) => ChildProcess | undefined = () => undefined) {
+export function createFakeEcs(launch: (environment: Environment) => ChildProcess | undefined = () => undefined) {
   const byToken = new Map<string, FakeTask>();
   const planned: { operation: string; fault: EcsFault }[] = [];
   const calls: string[] = [];
-  const faultOf = (operation: string) => {
+  const consumeFault = (operation: string) => {
     calls.push(operation);
     const index = planned.findIndex((each) => each.operation === operation);
     const [plan] = index < 0 ? [] : planned.splice(index, 1);
@@ -45,7 +45,7 @@ export function fakeEcs(launch: (environment: Environment) => ChildProcess | und
   };
   const operations: Readonly<Record<string, JsonOperation>> = {
     RunTask: (input: RunTaskInput) => {
-      const fault = faultOf('RunTask');
+      const fault = consumeFault('RunTask');
       if (typeof fault === 'object' && 'failure' in fault) return { tasks: [], failures: [{ reason: fault.failure }] };
       const known = byToken.get(input.clientToken);
       if (known !== undefined && JSON.stringify(known.input) !== JSON.stringify(input)) {
@@ -56,10 +56,10 @@ export function fakeEcs(launch: (environment: Environment) => ChildProcess | und
       return { tasks: [{ taskArn: task.arn, lastStatus: 'PROVISIONING' }], failures: [] };
     },
     DescribeTasks: ({ tasks: asked }: { readonly tasks: readonly string[] }) => {
-      faultOf('DescribeTasks');
+      consumeFault('DescribeTasks');
       const known = [...byToken.values()].filter(({ arn }) => asked.includes(arn));
       const missing = asked.filter((arn) => !known.some((task) => task.arn === arn));
-      return { tasks: known.map(described), failures: missing.map((arn) => ({ arn, reason: 'MISSING' })) };
+      return { tasks: known.map(describeTask), failures: missing.map((arn) => ({ arn, reason: 'MISSING' })) };
     },
   };
   return {
@@ -75,8 +75,8 @@ export function fakeEcs(launch: (environment: Environment) => ChildProcess | und
   };
 }
 
-function described({ arn, program, said }: FakeTask) {
-  const code = program === undefined ? null : exitCodeOf(program);
+function describeTask({ arn, program, said }: FakeTask) {
+  const code = program === undefined ? null : getExitCode(program);
   const state =
     code === null
       ? { lastStatus: 'RUNNING', containers: [{ name: 'dump' }] }
@@ -89,6 +89,6 @@ function described({ arn, program, said }: FakeTask) {
   return { taskArn: arn, ...state, ...said };
 }
 
-function exitCodeOf({ exitCode, signalCode }: ChildProcess): number | null {
+function getExitCode({ exitCode, signalCode }: ChildProcess): number | null {
   return signalCode === null ? exitCode : 128 + constants.signals[signalCode];
 }

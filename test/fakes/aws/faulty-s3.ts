@@ -1,6 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { type Operation, refusal, type S3Answer, type S3Memory, type S3Request, s3Memory } from './s3-memory.ts';
+import {
+  buildS3Error,
+  createS3Memory,
+  type Operation,
+  type S3Memory,
+  type S3Request,
+  type S3Response,
+} from './s3-memory.ts';
 
 /** See `faulty-s3.md` for what each does. */
 export type Fault =
@@ -25,12 +32,12 @@ export interface FaultyS3 {
 
 /** An S3 in memory, on a free port of loopback, that fails as planned. */
 export async function startFaultyS3(): Promise<FaultyS3> {
-  const memory = s3Memory();
+  const memory = createS3Memory();
   const planned: { operation: Operation; fault: Fault }[] = [];
   // A request is ignored if its client disconnects while sending it.
   const server = createServer((incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy()));
   const serve = async (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> => {
-    const request = await received(incoming);
+    const request = await readRequest(incoming);
     fake.log.push(request);
     await fake.onRequest(request);
     const index = planned.findIndex(({ operation }) => operation === request.operation);
@@ -60,29 +67,31 @@ function respond(memory: S3Memory, request: S3Request, fault: Fault | undefined,
   const drop = (): void => void outgoing.destroy();
   if (fault === 'stall') return;
   if (fault === 'drop') return drop();
-  if (typeof fault === 'object') return write(refusal(fault.status, fault.code, fault.message), outgoing);
+  if (typeof fault === 'object') return write(buildS3Error(fault.status, fault.code, fault.message), outgoing);
   const uploading = request.body.length > 0;
-  const answer = memory.answer(fault === 'flip' && uploading ? { ...request, body: flipped(request.body) } : request);
+  const answer = memory.answer(
+    fault === 'flip' && uploading ? { ...request, body: flipFirstBit(request.body) } : request,
+  );
   if (fault === 'drop after') return drop();
   const body = Buffer.from(answer.body ?? '');
-  if (fault === 'flip' && !uploading) return write({ ...answer, body: flipped(body) }, outgoing);
+  if (fault === 'flip' && !uploading) return write({ ...answer, body: flipFirstBit(body) }, outgoing);
   if (fault !== 'cut') return write(answer, outgoing);
   outgoing.writeHead(answer.status, { ...answer.headers, 'content-length': body.length });
   outgoing.write(body.subarray(0, body.length / 2), drop);
 }
 
-function write({ status, headers, body = '' }: S3Answer, outgoing: ServerResponse): void {
+function write({ status, headers, body = '' }: S3Response, outgoing: ServerResponse): void {
   outgoing.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers });
   outgoing.end(body);
 }
 
-function flipped(body: Buffer): Buffer {
+function flipFirstBit(body: Buffer): Buffer {
   const copy = Buffer.from(body);
   copy.writeUInt8(copy.readUInt8(0) ^ 1, 0);
   return copy;
 }
 
-async function received(incoming: IncomingMessage): Promise<S3Request> {
+async function readRequest(incoming: IncomingMessage): Promise<S3Request> {
   const chunks: Buffer[] = [];
   for await (const chunk of incoming) chunks.push(chunk);
   const { pathname, searchParams: query } = new URL(incoming.url ?? '/', 'http://fake');
@@ -90,7 +99,7 @@ async function received(incoming: IncomingMessage): Promise<S3Request> {
   const key = decodeURIComponent(path.join('/'));
   const headers = incoming.headers as Record<string, string>;
   return {
-    operation: operationOf(incoming.method ?? '', key, query, headers),
+    operation: detectOperation(incoming.method ?? '', key, query, headers),
     bucket,
     key,
     query,
@@ -99,7 +108,12 @@ async function received(incoming: IncomingMessage): Promise<S3Request> {
   };
 }
 
-function operationOf(method: string, key: string, query: URLSearchParams, headers: Record<string, string>): Operation {
+function detectOperation(
+  method: string,
+  key: string,
+  query: URLSearchParams,
+  headers: Record<string, string>,
+): Operation {
   const upload = query.has('uploadId');
   if (method === 'PUT' && 'x-amz-copy-source' in headers) return upload ? 'UploadPartCopy' : 'CopyObject';
   if (method === 'PUT') return upload ? 'UploadPart' : 'PutObject';

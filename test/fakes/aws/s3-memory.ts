@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { base64Crc64 } from './crc64-nvme.ts';
+import { computeCrc64Base64 } from './crc64-nvme.ts';
 
 /** A request as the fake sees it: names of headers in lower case. */
 export interface S3Request {
@@ -12,7 +12,7 @@ export interface S3Request {
   readonly body: Buffer;
 }
 
-export interface S3Answer {
+export interface S3Response {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | string;
@@ -76,17 +76,17 @@ export interface S3Memory {
   allows: (request: S3Request) => boolean;
   /** Headers that say how an object is encrypted; by default as was asked, or with SSE-S3. */
   encrypts: (request: S3Request) => Readonly<Record<string, string>>;
-  answer(request: S3Request): S3Answer;
+  answer(request: S3Request): S3Response;
 }
 
-type Inside = Pick<S3Memory, 'objects' | 'uploads' | 'bucket' | 'owners' | 'encrypts'>;
+type S3State = Pick<S3Memory, 'objects' | 'uploads' | 'bucket' | 'owners' | 'encrypts'>;
 
 export const OWNER = '111111111111';
 const PAGE = 10;
 const CRC64 = 'x-amz-checksum-crc64nvme';
 const FIVE_GIB = 5 * 1024 ** 3;
 
-export function s3Memory(): S3Memory {
+export function createS3Memory(): S3Memory {
   const objects = new Map<string, Stored>();
   const uploads = new Map<string, Upload>();
   const memory: S3Memory = {
@@ -102,27 +102,28 @@ export function s3Memory(): S3Memory {
     },
     owners: new Map(),
     allows: () => true,
-    encrypts: asAsked,
+    encrypts: getEncryptionHeaders,
     answer: (request) => {
       const owner = request.headers['x-amz-expected-bucket-owner'];
-      if (owner !== undefined && owner !== ownerOf(memory, request.bucket)) return refusal(403, 'AccessDenied');
-      if (!memory.allows(request)) return refusal(403, 'AccessDenied');
+      if (owner !== undefined && owner !== getBucketOwner(memory, request.bucket))
+        return buildS3Error(403, 'AccessDenied');
+      if (!memory.allows(request)) return buildS3Error(403, 'AccessDenied');
       if (memory.bucket.demandsCondition && request.operation === 'CopyObject') {
         const given = request.headers['if-none-match'] !== undefined;
-        return given ? refusal(501, 'NotImplemented') : refusal(403, 'AccessDenied');
+        return given ? buildS3Error(501, 'NotImplemented') : buildS3Error(403, 'AccessDenied');
       }
-      if (memory.bucket.locksByDefault && isUnchecked(request)) return refusal(400, 'InvalidRequest', UNCHECKED);
-      if (!isIntact(request)) return refusal(400, 'BadDigest');
-      if (!isAsSigned(request)) return refusal(400, 'XAmzContentSHA256Mismatch');
+      if (memory.bucket.locksByDefault && isUnchecked(request)) return buildS3Error(400, 'InvalidRequest', UNCHECKED);
+      if (!isIntact(request)) return buildS3Error(400, 'BadDigest');
+      if (!matchesSignedDigest(request)) return buildS3Error(400, 'XAmzContentSHA256Mismatch');
       return operations[request.operation](memory, request);
     },
   };
   return memory;
 }
 
-const ownerOf = ({ owners }: Inside, bucket: string): string => owners.get(bucket) ?? OWNER;
+const getBucketOwner = ({ owners }: S3State, bucket: string): string => owners.get(bucket) ?? OWNER;
 
-function asAsked({ headers }: S3Request): Record<string, string> {
+function getEncryptionHeaders({ headers }: S3Request): Record<string, string> {
   const key = headers[SSE_KEY];
   return { [SSE]: headers[SSE] ?? 'AES256', ...(key === undefined ? {} : { [SSE_KEY]: key }) };
 }
@@ -130,123 +131,124 @@ function asAsked({ headers }: S3Request): Record<string, string> {
 const SSE = 'x-amz-server-side-encryption';
 const SSE_KEY = 'x-amz-server-side-encryption-aws-kms-key-id';
 
-type Run = (memory: Inside, request: S3Request) => S3Answer;
+type Run = (memory: S3State, request: S3Request) => S3Response;
 
 const operations: Readonly<Record<Operation, Run>> = {
   PutObject: (memory, request) => {
-    const answer = publish(memory, request, { ...described(request), body: request.body });
+    const answer = publish(memory, request, { ...readObjectMetadata(request), body: request.body });
     const named = ['sha256', 'crc32'].map((kind) => `x-amz-checksum-${kind}`).find((name) => name in request.headers);
-    const checksum = named === undefined ? base64Crc64(request.body) : (request.headers[named] ?? '');
+    const checksum = named === undefined ? computeCrc64Base64(request.body) : (request.headers[named] ?? '');
     return answer.status === 200 ? { ...answer, headers: { [named ?? CRC64]: checksum, ...answer.headers } } : answer;
   },
   CopyObject: (memory, request) => {
-    const body = copied(memory, request.headers);
+    const body = readCopySource(memory, request.headers);
     if (!Buffer.isBuffer(body)) return body;
-    const answer = publish(memory, request, { ...described(request), body });
-    const tags = `<ETag>${escaped(etagOf(body))}</ETag><ChecksumCRC64NVME>${base64Crc64(body)}</ChecksumCRC64NVME>`;
-    return answer.status === 200 ? { ...answer, ...bodyOf('CopyObjectResult', tags) } : answer;
+    const answer = publish(memory, request, { ...readObjectMetadata(request), body });
+    const tags = `<ETag>${escapeXml(computeEtag(body))}</ETag><ChecksumCRC64NVME>${computeCrc64Base64(body)}</ChecksumCRC64NVME>`;
+    return answer.status === 200 ? { ...answer, ...buildXmlBody('CopyObjectResult', tags) } : answer;
   },
   GetObject: ({ objects }, { key, headers }) => {
     const found = objects.get(key);
-    return found === undefined ? refusal(404, 'NoSuchKey') : sent(found.body, headers['range']);
+    return found === undefined ? buildS3Error(404, 'NoSuchKey') : buildGetResponse(found.body, headers['range']);
   },
   HeadObject: ({ objects, bucket }, { key }) => {
     const found = objects.get(key);
     if (found === undefined) return { status: bucket.lists ? 404 : 403 };
     const { metadata, body, sha256, claims = body.length } = found;
     const digest = sha256 && { 'x-amz-checksum-sha256': sha256, 'x-amz-checksum-type': 'FULL_OBJECT' };
-    const headers = { ...metadata, ...digest, etag: etagOf(body), 'content-length': String(claims) };
+    const headers = { ...metadata, ...digest, etag: computeEtag(body), 'content-length': String(claims) };
     return { status: 200, headers };
   },
   DeleteObject: ({ objects }, { key }) => {
     objects.delete(key);
     return { status: 204 };
   },
-  ListObjectsV2: ({ objects }, { query }) => listing(objects, query),
+  ListObjectsV2: ({ objects }, { query }) => buildListResponse(objects, query),
   CreateMultipartUpload: ({ uploads, encrypts }, request) => {
     const id = randomUUID();
     const algorithm = request.headers['x-amz-checksum-algorithm']?.toLowerCase();
-    uploads.set(id, { ...described(request), key: request.key, parts: new Map(), algorithm, begun: request });
-    const begun = xml('InitiateMultipartUploadResult', `<UploadId>${id}</UploadId>`);
+    uploads.set(id, { ...readObjectMetadata(request), key: request.key, parts: new Map(), algorithm, begun: request });
+    const begun = buildXmlResponse('InitiateMultipartUploadResult', `<UploadId>${id}</UploadId>`);
     return { ...begun, headers: encrypts(request) };
   },
   UploadPart: ({ uploads }, { query, body }) => {
     const upload = uploads.get(query.get('uploadId') ?? '');
-    if (upload === undefined) return refusal(404, 'NoSuchUpload');
+    if (upload === undefined) return buildS3Error(404, 'NoSuchUpload');
     upload.parts.set(Number(query.get('partNumber')), body);
-    return { status: 200, headers: { etag: etagOf(body) } };
+    return { status: 200, headers: { etag: computeEtag(body) } };
   },
   UploadPartCopy: (memory, { query, headers }) => {
     const upload = memory.uploads.get(query.get('uploadId') ?? '');
-    if (upload === undefined) return refusal(404, 'NoSuchUpload');
-    const part = copied(memory, headers);
+    if (upload === undefined) return buildS3Error(404, 'NoSuchUpload');
+    const part = readCopySource(memory, headers);
     if (!Buffer.isBuffer(part)) return part;
     upload.parts.set(Number(query.get('partNumber')), part);
     const checksum =
       upload.algorithm === 'crc64nvme'
-        ? `<ChecksumCRC64NVME>${base64Crc64(part)}</ChecksumCRC64NVME>`
-        : `<ChecksumCRC32>${base64Crc(part)}</ChecksumCRC32>`;
-    return xml('CopyPartResult', `<ETag>${escaped(etagOf(part))}</ETag>${checksum}`);
+        ? `<ChecksumCRC64NVME>${computeCrc64Base64(part)}</ChecksumCRC64NVME>`
+        : `<ChecksumCRC32>${computeCrc32Base64(part)}</ChecksumCRC32>`;
+    return buildXmlResponse('CopyPartResult', `<ETag>${escapeXml(computeEtag(part))}</ETag>${checksum}`);
   },
   CompleteMultipartUpload: (memory, request) => {
     const id = request.query.get('uploadId') ?? '';
     const upload = memory.uploads.get(id);
-    if (upload === undefined) return refusal(404, 'NoSuchUpload');
+    if (upload === undefined) return buildS3Error(404, 'NoSuchUpload');
     const numbers = [...request.body.toString().matchAll(/<PartNumber>(\d+)</g)].map((match) => Number(match[1]));
     const checksums = request.body.toString().match(/<ChecksumCRC64NVME>/g) ?? [];
-    if (upload.algorithm === 'crc64nvme' && checksums.length < numbers.length) return refusal(400, 'InvalidRequest');
+    if (upload.algorithm === 'crc64nvme' && checksums.length < numbers.length)
+      return buildS3Error(400, 'InvalidRequest');
     const body = Buffer.concat(numbers.map((number) => upload.parts.get(number) ?? Buffer.from('missing')));
     // Stricter than S3: a multi-part upload needs a full-object checksum. A single part was already verified.
     const needed = upload.algorithm === 'crc32' && numbers.length > 1;
     const cited = request.headers['x-amz-checksum-crc32'] ?? (needed ? 'missing' : undefined);
-    if (cited !== undefined && cited !== base64Crc(body)) return refusal(400, 'BadDigest');
+    if (cited !== undefined && cited !== computeCrc32Base64(body)) return buildS3Error(400, 'BadDigest');
     const answer = publish(memory, request, { ...upload, body }, upload.begun);
     if (answer.status !== 200) return answer;
     memory.uploads.delete(id);
-    const crc64 = `<ChecksumCRC64NVME>${base64Crc64(body)}</ChecksumCRC64NVME>`;
+    const crc64 = `<ChecksumCRC64NVME>${computeCrc64Base64(body)}</ChecksumCRC64NVME>`;
     const tags = cited === undefined ? crc64 : `<ChecksumCRC32>${cited}</ChecksumCRC32>`;
-    return { ...answer, ...bodyOf('CompleteMultipartUploadResult', tags) };
+    return { ...answer, ...buildXmlBody('CompleteMultipartUploadResult', tags) };
   },
   AbortMultipartUpload: ({ uploads }, { query }) =>
-    uploads.delete(query.get('uploadId') ?? '') ? { status: 204 } : refusal(404, 'NoSuchUpload'),
+    uploads.delete(query.get('uploadId') ?? '') ? { status: 204 } : buildS3Error(404, 'NoSuchUpload'),
   ListMultipartUploads: ({ uploads }) => {
     const entries = [...uploads].map(
       ([id, { key, modified }]) =>
-        `<Upload><Key>${escaped(key)}</Key><UploadId>${id}</UploadId>` +
+        `<Upload><Key>${escapeXml(key)}</Key><UploadId>${id}</UploadId>` +
         `<Initiated>${modified.toISOString()}</Initiated></Upload>`,
     );
-    return xml('ListMultipartUploadsResult', `<IsTruncated>false</IsTruncated>${entries.join('')}`);
+    return buildXmlResponse('ListMultipartUploadsResult', `<IsTruncated>false</IsTruncated>${entries.join('')}`);
   },
   HeadBucket: () => ({ status: 200 }),
   GetBucketVersioning: ({ bucket: { versions } }) =>
-    xml('VersioningConfiguration', versions === undefined ? '' : `<Status>${versions}</Status>`),
+    buildXmlResponse('VersioningConfiguration', versions === undefined ? '' : `<Status>${versions}</Status>`),
   GetObjectLockConfiguration: ({ bucket: { locks } }) =>
     locks
-      ? xml('ObjectLockConfiguration', '<ObjectLockEnabled>Enabled</ObjectLockEnabled>')
-      : refusal(404, 'ObjectLockConfigurationNotFoundError'),
+      ? buildXmlResponse('ObjectLockConfiguration', '<ObjectLockEnabled>Enabled</ObjectLockEnabled>')
+      : buildS3Error(404, 'ObjectLockConfigurationNotFoundError'),
 };
 
-export const refusal = (status: number, code: string, message = `the fake says ${code}`): S3Answer => ({
+export const buildS3Error = (status: number, code: string, message = `the fake says ${code}`): S3Response => ({
   status,
   body: `<Error><Code>${code}</Code><Message>${message}</Message></Error>`,
 });
 
-function publish({ objects, encrypts }: Inside, request: S3Request, object: Stored, begun = request): S3Answer {
+function publish({ objects, encrypts }: S3State, request: S3Request, object: Stored, begun = request): S3Response {
   const { key, headers } = request;
-  if (headers['if-none-match'] === '*' && objects.has(key)) return refusal(412, 'PreconditionFailed');
+  if (headers['if-none-match'] === '*' && objects.has(key)) return buildS3Error(412, 'PreconditionFailed');
   objects.set(key, object);
-  const version = { 'x-amz-version-id': `version-of-${etagOf(object.body).slice(1, 9)}` };
-  return { status: 200, headers: { etag: etagOf(object.body), ...version, ...encrypts(begun) } };
+  const version = { 'x-amz-version-id': `version-of-${computeEtag(object.body).slice(1, 9)}` };
+  return { status: 200, headers: { etag: computeEtag(object.body), ...version, ...encrypts(begun) } };
 }
 
-function described({ headers }: S3Request): Omit<Stored, 'body'> {
+function readObjectMetadata({ headers }: S3Request): Omit<Stored, 'body'> {
   const metadata = Object.entries(headers).filter(([name]) => name.startsWith('x-amz-meta-'));
   const sha256 = headers['x-amz-checksum-sha256'];
   return { metadata: Object.fromEntries(metadata) as Record<string, string>, modified: new Date(), sha256 };
 }
 
 /** If the signature covers the body, its digest must match the received bytes. */
-function isAsSigned({ headers, body }: S3Request): boolean {
+function matchesSignedDigest({ headers, body }: S3Request): boolean {
   const signed = headers['x-amz-content-sha256'] ?? '';
   return !/^[0-9a-f]{64}$/.test(signed) || signed === createHash('sha256').update(body).digest('hex');
 }
@@ -264,39 +266,39 @@ function isIntact({ operation, headers, body }: S3Request): boolean {
   const sha256 = headers['x-amz-checksum-sha256'];
   if (sha256 !== undefined) return sha256 === createHash('sha256').update(body).digest('base64');
   const crc = headers['x-amz-checksum-crc32'];
-  if (crc !== undefined) return crc === base64Crc(body);
+  if (crc !== undefined) return crc === computeCrc32Base64(body);
   // The caller verifies the signature's digest next.
   return /^[0-9a-f]{64}$/.test(headers['x-amz-content-sha256'] ?? '');
 }
 
-function sent(body: Buffer, range: string | undefined): S3Answer {
+function buildGetResponse(body: Buffer, range: string | undefined): S3Response {
   const [, from, to] = /^bytes=(\d+)-(\d*)$/.exec(range ?? '') ?? [];
-  const headers = { etag: etagOf(body) };
-  if (from === undefined) return { status: 200, headers: { ...headers, ...crcHeaders(body) }, body };
-  if (Number(from) >= body.length) return refusal(416, 'InvalidRange');
+  const headers = { etag: computeEtag(body) };
+  if (from === undefined) return { status: 200, headers: { ...headers, ...buildCrcHeaders(body) }, body };
+  if (Number(from) >= body.length) return buildS3Error(416, 'InvalidRange');
   return { status: 206, headers, body: body.subarray(Number(from), to === '' ? undefined : Number(to) + 1) };
 }
 
 /** Returns the bytes to copy, or an error response. The source's bucket name only matters for the owner check. */
-function copied(memory: Inside, headers: S3Request['headers']): Buffer | S3Answer {
+function readCopySource(memory: S3State, headers: S3Request['headers']): Buffer | S3Response {
   const [bucket = '', ...path] = (headers['x-amz-copy-source'] ?? '').split('/');
   const owner = headers['x-amz-source-expected-bucket-owner'];
-  if (owner !== undefined && owner !== ownerOf(memory, bucket)) return refusal(403, 'AccessDenied');
+  if (owner !== undefined && owner !== getBucketOwner(memory, bucket)) return buildS3Error(403, 'AccessDenied');
   const found = memory.objects.get(decodeURIComponent(path.join('/')));
-  if (found === undefined) return refusal(404, 'NoSuchKey');
+  if (found === undefined) return buildS3Error(404, 'NoSuchKey');
   const match = headers['x-amz-copy-source-if-match'];
-  if (match !== undefined && match !== etagOf(found.body)) return refusal(412, 'PreconditionFailed');
+  if (match !== undefined && match !== computeEtag(found.body)) return buildS3Error(412, 'PreconditionFailed');
   const { body, claims = body.length } = found;
   const range = headers['x-amz-copy-source-range'];
-  if (range === undefined) return claims > FIVE_GIB ? refusal(400, 'InvalidRequest') : body;
-  if (claims <= memory.bucket.copiesRangesAbove) return refusal(400, 'InvalidRequest');
+  if (range === undefined) return claims > FIVE_GIB ? buildS3Error(400, 'InvalidRequest') : body;
+  if (claims <= memory.bucket.copiesRangesAbove) return buildS3Error(400, 'InvalidRequest');
   const [from, to] = (/^bytes=(\d+)-(\d+)$/.exec(range) ?? []).slice(1).map(Number);
-  if (from === undefined || to === undefined || to >= claims) return refusal(400, 'InvalidArgument');
-  if (to - from >= FIVE_GIB) return refusal(400, 'EntityTooLarge');
+  if (from === undefined || to === undefined || to >= claims) return buildS3Error(400, 'InvalidArgument');
+  if (to - from >= FIVE_GIB) return buildS3Error(400, 'EntityTooLarge');
   return found.claims === undefined ? body.subarray(from, to + 1) : Buffer.from(`[${range}]`);
 }
 
-function listing(objects: Map<string, Stored>, query: URLSearchParams): S3Answer {
+function buildListResponse(objects: Map<string, Stored>, query: URLSearchParams): S3Response {
   const after = query.get('continuation-token') ?? query.get('start-after') ?? '';
   const prefix = query.get('prefix') ?? '';
   const keys = [...objects.keys()].filter((key) => key.startsWith(prefix) && key > after).sort();
@@ -304,23 +306,23 @@ function listing(objects: Map<string, Stored>, query: URLSearchParams): S3Answer
   const entries = page.map((key) => {
     const { body, modified } = objects.get(key) ?? { body: [], modified: new Date() };
     const size = `<Size>${body.length}</Size><LastModified>${modified.toISOString()}</LastModified>`;
-    return `<Contents><Key>${escaped(key)}</Key>${size}</Contents>`;
+    return `<Contents><Key>${escapeXml(key)}</Key>${size}</Contents>`;
   });
   const more = page.length < keys.length;
-  const next = more ? `<NextContinuationToken>${escaped(page.at(-1) ?? '')}</NextContinuationToken>` : '';
-  return xml('ListBucketResult', `<IsTruncated>${more}</IsTruncated>${next}${entries.join('')}`);
+  const next = more ? `<NextContinuationToken>${escapeXml(page.at(-1) ?? '')}</NextContinuationToken>` : '';
+  return buildXmlResponse('ListBucketResult', `<IsTruncated>${more}</IsTruncated>${next}${entries.join('')}`);
 }
 
-const bodyOf = (root: string, inside: string) => ({ body: `<${root}>${inside}</${root}>` });
-const xml = (root: string, inside: string): S3Answer => ({ status: 200, ...bodyOf(root, inside) });
-const escaped = (text: string): string => text.replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`);
-const etagOf = (body: Buffer): string => `"${createHash('md5').update(body).digest('hex')}"`;
-const crcHeaders = (body: Buffer) => ({
-  'x-amz-checksum-crc32': base64Crc(body),
+const buildXmlBody = (root: string, inside: string) => ({ body: `<${root}>${inside}</${root}>` });
+const buildXmlResponse = (root: string, inside: string): S3Response => ({ status: 200, ...buildXmlBody(root, inside) });
+const escapeXml = (text: string): string => text.replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`);
+const computeEtag = (body: Buffer): string => `"${createHash('md5').update(body).digest('hex')}"`;
+const buildCrcHeaders = (body: Buffer) => ({
+  'x-amz-checksum-crc32': computeCrc32Base64(body),
   'x-amz-checksum-type': 'FULL_OBJECT',
 });
 
-function base64Crc(body: Buffer): string {
+function computeCrc32Base64(body: Buffer): string {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(crc32(body));
   return bytes.toString('base64');

@@ -16,41 +16,43 @@ interface Version {
 type Versions = Map<string, Version>;
 
 /** Behaves as `secrets-manager.md` says. */
-export function fakeSecretsManager() {
+export function createFakeSecretsManager() {
   const client = new SecretsManagerClient({ region: 'eu-central-1' });
   const secrets = new Map<string, Versions>();
-  const versionsOf = (id = ''): Versions => secrets.get(id) ?? refuse('ResourceNotFoundException', id);
+  const getVersions = (id = ''): Versions => secrets.get(id) ?? throwServiceError('ResourceNotFoundException', id);
   const deleted = new Set<string>();
-  const writable = (id = ''): Versions => (deleted.has(id) ? refuse('InvalidRequestException', id) : versionsOf(id));
+  const getWritableVersions = (id = ''): Versions =>
+    deleted.has(id) ? throwServiceError('InvalidRequestException', id) : getVersions(id);
   const mock = mockClient(client);
 
   mock.on(CreateSecretCommand).callsFake(({ Name = '', ...input }: CreateSecretCommandInput) => {
-    const { token, value } = checked(input);
-    if (secrets.has(Name)) refuse('ResourceExistsException', Name);
+    const { token, value } = validateSecretInput(input);
+    if (secrets.has(Name)) throwServiceError('ResourceExistsException', Name);
     secrets.set(Name, new Map([[token, { value, stages: new Set(['AWSCURRENT']) }]]));
   });
   mock.on(PutSecretValueCommand).callsFake((input) => {
-    const { token, value } = checked(input);
-    const versions = writable(input.SecretId);
+    const { token, value } = validateSecretInput(input);
+    const versions = getWritableVersions(input.SecretId);
     const before = versions.get(token);
-    if (before !== undefined && before.value !== value) refuse('ResourceExistsException', token);
+    if (before !== undefined && before.value !== value) throwServiceError('ResourceExistsException', token);
     if (before !== undefined) return;
     const stages: string[] = input.VersionStages ?? ['AWSCURRENT'];
     if (versions.size === 0) stages.push('AWSCURRENT');
     versions.set(token, { value, stages: new Set() });
-    for (const stage of stages) move(versions, stage, token);
+    for (const stage of stages) moveStage(versions, stage, token);
   });
   mock.on(DescribeSecretCommand).callsFake(({ SecretId }) => {
-    const staged = [...versionsOf(SecretId)].filter(([, { stages }]) => stages.size > 0);
+    const staged = [...getVersions(SecretId)].filter(([, { stages }]) => stages.size > 0);
     const gone = deleted.has(SecretId) ? { DeletedDate: new Date(0) } : {};
     return { ...gone, VersionIdsToStages: Object.fromEntries(staged.map(([id, { stages }]) => [id, [...stages]])) };
   });
   mock.on(UpdateSecretVersionStageCommand).callsFake((input) => {
-    const versions = writable(input.SecretId);
-    if (!versions.has(input.MoveToVersionId)) refuse('ResourceNotFoundException', input.MoveToVersionId);
+    const versions = getWritableVersions(input.SecretId);
+    if (!versions.has(input.MoveToVersionId)) throwServiceError('ResourceNotFoundException', input.MoveToVersionId);
     const holder = [...versions].find(([, { stages }]) => stages.has(input.VersionStage))?.[0];
-    if (holder !== undefined && holder !== input.RemoveFromVersionId) refuse('InvalidParameterException', holder);
-    move(versions, input.VersionStage, input.MoveToVersionId);
+    if (holder !== undefined && holder !== input.RemoveFromVersionId)
+      throwServiceError('InvalidParameterException', holder);
+    moveStage(versions, input.VersionStage, input.MoveToVersionId);
   });
 
   /** A secret made elsewhere, such as by a stack: with no version yet. */
@@ -69,7 +71,7 @@ export function fakeSecretsManager() {
   return { client, mock, add, addEmpty, scheduleDeletion, labelsOf, holderOf, stagesOf, valueOf, countOf };
 }
 
-function move(versions: Versions, stage: string, to: string): void {
+function moveStage(versions: Versions, stage: string, to: string): void {
   for (const [id, { stages }] of versions) {
     if (!stages.delete(stage) || stage !== 'AWSCURRENT' || id === to) continue;
     for (const other of versions.values()) other.stages.delete('AWSPREVIOUS');
@@ -78,12 +80,15 @@ function move(versions: Versions, stage: string, to: string): void {
   versions.get(to)?.stages.add(stage);
 }
 
-function checked({ ClientRequestToken: token = '', SecretString: value = '' }: Partial<CreateSecretCommandInput>) {
-  if (token.length < 32 || token.length > 64) refuse('ValidationException', token);
-  if (Buffer.byteLength(value) > 65_536) refuse('ValidationException', `Value '${value}' is too long`);
+function validateSecretInput({
+  ClientRequestToken: token = '',
+  SecretString: value = '',
+}: Partial<CreateSecretCommandInput>) {
+  if (token.length < 32 || token.length > 64) throwServiceError('ValidationException', token);
+  if (Buffer.byteLength(value) > 65_536) throwServiceError('ValidationException', `Value '${value}' is too long`);
   return { token, value };
 }
 
-function refuse(name: string, message: string): never {
+function throwServiceError(name: string, message: string): never {
   throw Object.assign(new Error(message), { name });
 }

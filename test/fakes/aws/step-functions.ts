@@ -40,19 +40,27 @@ interface Stored extends FakeExecution {
 }
 
 /** Behaves as `step-functions.md` says. Takes the ARNs of all state machines. Listings report the first ARN. */
-export async function fakeStepFunctions(machine: string, ...others: readonly string[]): Promise<FakeStepFunctions> {
+export async function startFakeStepFunctions(
+  machine: string,
+  ...others: readonly string[]
+): Promise<FakeStepFunctions> {
   const stored = new Map<string, Stored>();
   const planned: { operation: string; fault: SfnFault }[] = [];
   const server = createServer((request, response) => void serve(request, response));
   const serve = async (request: IncomingMessage, response: ServerResponse) => {
     const operation = String(request.headers['x-amz-target']).split('.')[1] ?? '';
-    const body = JSON.parse(await textOf(request)) as Body;
+    const body = JSON.parse(await readBody(request)) as Body;
     fake.log.push(operation);
     const at = planned.findIndex((plan) => plan.operation === operation);
     const fault = at < 0 ? undefined : planned.splice(at, 1)[0]?.fault;
     if (fault === 'drop') return void response.destroy();
     if (typeof fault === 'object') return write(response, fault.status, { __type: fault.type, message: fault.type });
-    const [status, answer] = answerTo(operation, body, { machine, machines: [machine, ...others], stored, fake });
+    const [status, answer] = handleOperation(operation, body, {
+      machine,
+      machines: [machine, ...others],
+      stored,
+      fake,
+    });
     return fault === 'drop after' ? void response.destroy() : write(response, status, answer);
   };
   server.listen(0, '127.0.0.1');
@@ -77,14 +85,14 @@ export async function fakeStepFunctions(machine: string, ...others: readonly str
   return fake;
 }
 
-interface World {
+interface ServiceState {
   readonly machine: string;
   readonly machines: readonly string[];
   readonly stored: Map<string, Stored>;
   readonly fake: FakeStepFunctions;
 }
 
-function answerTo(operation: string, body: Body, world: World): [number, Body] {
+function handleOperation(operation: string, body: Body, world: ServiceState): [number, Body] {
   try {
     const known = OPERATIONS[operation];
     if (known === undefined) throw new Refused('UnknownOperationException');
@@ -95,13 +103,13 @@ function answerTo(operation: string, body: Body, world: World): [number, Body] {
   }
 }
 
-const found = ({ executionArn }: Body, { stored }: World): Stored => {
+const getExecution = ({ executionArn }: Body, { stored }: ServiceState): Stored => {
   const execution = stored.get(String(executionArn));
   if (execution === undefined) throw new Refused('ExecutionDoesNotExist');
   return execution;
 };
 
-const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> = {
+const OPERATIONS: Readonly<Record<string, (body: Body, world: ServiceState) => Body>> = {
   StartExecution: ({ stateMachineArn, name, input }, { machines, stored, fake }) => {
     const machine = machines.find((each) => each === stateMachineArn);
     if (machine === undefined) throw new Refused('StateMachineDoesNotExist');
@@ -110,13 +118,13 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
     const taken = stored.get(arn);
     if (taken !== undefined && (taken.status !== 'RUNNING' || taken.input !== input))
       throw new Refused('ExecutionAlreadyExists');
-    const execution = taken ?? newExecution(arn, String(name), String(input));
+    const execution = taken ?? createExecution(arn, String(name), String(input));
     stored.set(arn, execution);
     if (taken === undefined) setImmediate(() => void fake.onStart(execution));
     return { executionArn: arn, startDate: execution.start };
   },
   DescribeExecution: (body, world) => {
-    const { arn, status, input, start, ending } = found(body, world);
+    const { arn, status, input, start, ending } = getExecution(body, world);
     return { executionArn: arn, stateMachineArn: world.machine, status, startDate: start, input, ...ending };
   },
   ListExecutions: ({ statusFilter, nextToken }, { stored, machine, fake }) => {
@@ -133,7 +141,7 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
     return { executions, ...(from + 2 < all.length ? { nextToken: String(from + 2) } : {}) };
   },
   GetExecutionHistory: (body, world) => {
-    const { events } = found(body, world);
+    const { events } = getExecution(body, world);
     const { reverseOrder, maxResults, nextToken } = body;
     const all = reverseOrder === true ? events.toReversed() : events;
     // Fewer than asked for, as the service may do.
@@ -143,7 +151,7 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
     return { events: all.slice(from, from + size), ...more };
   },
   RedriveExecution: (body, world) => {
-    const execution = found(body, world);
+    const execution = getExecution(body, world);
     if (!['FAILED', 'TIMED_OUT', 'ABORTED'].includes(execution.status)) throw new Refused('ExecutionNotRedrivable');
     Object.assign(execution, { status: 'RUNNING', ending: {} });
     setImmediate(() => void world.fake.onRedrive(execution));
@@ -151,7 +159,7 @@ const OPERATIONS: Readonly<Record<string, (body: Body, world: World) => Body>> =
   },
 };
 
-function newExecution(arn: string, name: string, input: string): Stored {
+function createExecution(arn: string, name: string, input: string): Stored {
   const start = Math.floor(Date.now() / 1000);
   const events: Body[] = [];
   const add = (type: string, details: Body = {}) =>
@@ -175,7 +183,7 @@ function newExecution(arn: string, name: string, input: string): Stored {
   return execution;
 }
 
-async function textOf(request: IncomingMessage): Promise<string> {
+async function readBody(request: IncomingMessage): Promise<string> {
   const pieces: Buffer[] = [];
   for await (const piece of request) pieces.push(piece);
   return Buffer.concat(pieces).toString();

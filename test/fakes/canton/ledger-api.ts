@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
+import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 
 type Fields = Record<string, unknown>;
 
@@ -35,25 +35,25 @@ export interface LedgerApiOptions {
   readonly fault?: (method: string, path: string) => number | undefined;
 }
 
-export interface LedgerApiStandIn extends Loopback {
+export interface MockLedgerApi extends Loopback {
   readonly state: ParticipantState;
   /** All calls, such as `GET /v2/users`. */
   readonly calls: string[];
 }
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
-export const partyId = (name: string, namespace: string = NAMESPACE): string => `${name}::${namespace}`;
+export const buildPartyId = (name: string, namespace: string = NAMESPACE): string => `${name}::${namespace}`;
 
-export const emptyParticipant = (): ParticipantState => ({
-  id: partyId('participant'),
+export const createEmptyParticipant = (): ParticipantState => ({
+  id: buildPartyId('participant'),
   users: new Map(),
   parties: new Map(),
   providers: new Map(),
   packages: [],
-  synchronizers: [{ synchronizerAlias: 'global', synchronizerId: partyId('global', `1220${'cd'.repeat(32)}`) }],
+  synchronizers: [{ synchronizerAlias: 'global', synchronizerId: buildPartyId('global', `1220${'cd'.repeat(32)}`) }],
 });
 
-export const canActAs = (party: string): Fields => ({ kind: { CanActAs: { value: { party } } } });
+export const buildActAsRight = (party: string): Fields => ({ kind: { CanActAs: { value: { party } } } });
 
 export function addUser({ users }: ParticipantState, id: string, rights: Fields[] = [], more: Fields = {}): void {
   users.set(id, { user: { id, primaryParty: '', isDeactivated: false, identityProviderId: '', ...more }, rights });
@@ -77,30 +77,34 @@ class Refusal extends Error {
  * of the default identity provider alone, and all parties of the network.
  */
 export async function startLedgerApi(
-  state: ParticipantState = emptyParticipant(),
+  state: ParticipantState = createEmptyParticipant(),
   options: LedgerApiOptions = {},
-): Promise<LedgerApiStandIn> {
+): Promise<MockLedgerApi> {
   const calls: string[] = [];
   const server = await serve(async (request, response) => {
     const url = new URL(request.url ?? '', 'http://participant');
     calls.push(`${request.method} ${url.pathname}`);
     try {
-      refuse(request, url, options);
-      answer(response, 200, await respond(state, request, url, options.pageSize ?? 1000));
+      assertAuthorized(request, url, options);
+      sendJson(response, 200, await respond(state, request, url, options.pageSize ?? 1000));
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const { status, code, message } = error;
-      answer(response, status, { code, cause: message, context: {}, errorCategory: 1 });
+      sendJson(response, status, { code, cause: message, context: {}, errorCategory: 1 });
     }
   });
   return Object.assign(server, { state, calls });
 }
 
-function answer(response: ServerResponse, status: number, body: unknown): void {
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
 }
 
-function refuse({ method = '', headers }: IncomingMessage, url: URL, { admin, reader, fault }: LedgerApiOptions): void {
+function assertAuthorized(
+  { method = '', headers }: IncomingMessage,
+  url: URL,
+  { admin, reader, fault }: LedgerApiOptions,
+): void {
   const status = fault?.(method, url.pathname);
   if (status !== undefined) throw new Refusal(status, 'FAULT');
   if (admin === undefined || headers.authorization === `Bearer ${admin}`) return;
@@ -116,8 +120,8 @@ async function respond(
 ): Promise<unknown> {
   const [, , resource = '', name = '', part] = url.pathname.split('/').map(decodeURIComponent);
   const route = `${request.method} ${[resource, resource === 'users' && name !== '' ? '*' : name, part].filter(Boolean).join('/')}`;
-  const page = <Item>(items: readonly Item[]) => pageOf(items, Number(url.searchParams.get('pageToken')), pageSize);
-  const body = async () => JSON.parse(await bodyOf(request)) as Fields;
+  const page = <Item>(items: readonly Item[]) => paginate(items, Number(url.searchParams.get('pageToken')), pageSize);
+  const body = async () => JSON.parse(await readRequestBody(request)) as Fields;
   switch (route) {
     case 'GET parties/participant-id':
       return { participantId: state.id };
@@ -140,7 +144,7 @@ async function respond(
       return { users: items, nextPageToken };
     }
     case 'GET users/*/rights':
-      return { rights: userNamed(state, name).rights };
+      return { rights: getUser(state, name).rights };
     case 'POST users': {
       const { user, rights } = (await body()) as { user: Fields; rights: Fields[] };
       if (state.users.has(String(user['id']))) throw new Refusal(409, 'USER_ALREADY_EXISTS');
@@ -150,16 +154,16 @@ async function respond(
     }
     case 'POST users/*/rights': {
       const { rights } = (await body()) as { rights: Fields[] };
-      userNamed(state, name).rights.push(...rights);
+      getUser(state, name).rights.push(...rights);
       return { newlyGrantedRights: rights };
     }
     case 'GET parties': {
       const asked = url.searchParams.get('identity-provider-id') ?? '';
       const { items, nextPageToken } = page([...state.parties]);
-      return { partyDetails: items.map((each) => detailsOf(each, asked)), nextPageToken };
+      return { partyDetails: items.map((each) => buildPartyDetails(each, asked)), nextPageToken };
     }
     case 'POST parties': {
-      const party = partyId(String((await body())['partyIdHint']), state.id.split('::')[1]);
+      const party = buildPartyId(String((await body())['partyIdHint']), state.id.split('::')[1]);
       if (state.parties.has(party)) throw new Refusal(400, 'INVALID_ARGUMENT', `Party already exists: party ${party}`);
       addParty(state, party);
       return { partyDetails: { party, isLocal: true } };
@@ -171,12 +175,12 @@ async function respond(
 
 const METADATA = { resourceVersion: '0', annotations: {} };
 
-function pageOf<Item>(items: readonly Item[], from: number, size: number) {
+function paginate<Item>(items: readonly Item[], from: number, size: number) {
   const end = from + size;
   return { items: items.slice(from, end), nextPageToken: end < items.length ? String(end) : '' };
 }
 
-function userNamed({ users }: ParticipantState, id: string) {
+function getUser({ users }: ParticipantState, id: string) {
   const user = users.get(id);
   if (user === undefined) throw new Refusal(404, 'USER_NOT_FOUND');
   return user;
@@ -189,7 +193,7 @@ function create(all: Map<string, Fields>, key: string, fields: Fields): unknown 
   return { identityProviderConfig: fields };
 }
 
-function detailsOf([party, { isLocal, provider, annotations }]: [string, PartyState], asked: string) {
+function buildPartyDetails([party, { isLocal, provider, annotations }]: [string, PartyState], asked: string) {
   const isShown = provider === asked;
   const localMetadata = { resourceVersion: '0', annotations: isShown ? annotations : {} };
   return { party, isLocal: isLocal && isShown, identityProviderId: isShown ? provider : '', localMetadata };

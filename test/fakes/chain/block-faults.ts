@@ -25,15 +25,15 @@ const ERRORS: Partial<Record<Extract<BlockFault, string>, RpcError>> = {
 };
 
 /** Builds the JSON-RPC response for a fault. Returns undefined if the response is to be omitted. */
-export function faultyBlock(fault: BlockFault, bytes: Uint8Array, prefix: string): object | undefined {
-  const hex = (of: Uint8Array) => prefix + Buffer.from(of).toString('hex');
-  if (typeof fault === 'object') return 'error' in fault ? fault : { result: hex(fault.bytes) };
+export function buildFaultyResponse(fault: BlockFault, bytes: Uint8Array, prefix: string): object | undefined {
+  const toHex = (of: Uint8Array) => prefix + Buffer.from(of).toString('hex');
+  if (typeof fault === 'object') return 'error' in fault ? fault : { result: toHex(fault.bytes) };
   const error = ERRORS[fault];
   if (error !== undefined) return { error };
   if (fault === 'left out') return undefined;
   if (fault === 'null') return { result: null };
   if (fault === '0x') return { result: prefix };
-  const text = hex(bytes);
+  const text = toHex(bytes);
   if (fault === 'odd') return { result: text.slice(0, -1) };
   return { result: fault === 'truncated' ? text.slice(0, -16) : `${text.slice(0, -2)}zz` };
 }

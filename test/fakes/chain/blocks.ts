@@ -10,7 +10,7 @@ export interface ChainBlock {
 }
 
 /** Indexes blocks by the number in their header. */
-export async function chainOf(blocks: readonly Uint8Array[]): Promise<ReadonlyMap<number, ChainBlock>> {
+export async function indexBlocks(blocks: readonly Uint8Array[]): Promise<ReadonlyMap<number, ChainBlock>> {
   const keccak = await createKeccak256();
   const layout = createBlockLayout();
   return new Map(

@@ -1,9 +1,9 @@
 import type { ServerResponse } from 'node:http';
 import { gzipSync } from 'node:zlib';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 import type { BlockFault, RpcError } from './block-faults.ts';
-import { chainOf } from './blocks.ts';
-import { type Asked, answersOf } from './ethereum-answers.ts';
+import { indexBlocks } from './blocks.ts';
+import { createRpcHandler, type RpcRequest } from './ethereum-answers.ts';
 import { DIALECTS, type Dialect } from './ethereum-dialects.ts';
 
 export interface EthereumNodeOptions {
@@ -46,7 +46,7 @@ export interface EthereumNode extends AsyncDisposable {
   /** `http://127.0.0.1:port` */
   readonly url: string;
   /** Each HTTP request’s calls, in order. */
-  readonly requests: readonly (readonly Asked[])[];
+  readonly requests: readonly (readonly RpcRequest[])[];
   setHead(number: number): void;
   setFinalized(number: number | undefined): void;
   /** Queues one fault for each of the next requests. Later requests succeed. */
@@ -57,25 +57,25 @@ export interface EthereumNode extends AsyncDisposable {
   onRequest(listener: (before: number) => void): void;
 }
 
-interface Call extends Asked {
+interface Call extends RpcRequest {
   readonly id: unknown;
 }
 
 /** A node that serves blocks over JSON-RPC as the clients do; specified in `ethereum-node.md`. */
-export async function ethereumNode(options: EthereumNodeOptions): Promise<EthereumNode> {
+export async function startFakeEthereumNode(options: EthereumNodeOptions): Promise<EthereumNode> {
   const dialect = DIALECTS[options.dialect ?? 'geth'];
   const limits = { items: dialect.items, ...options.limits };
-  const blocks = await chainOf(options.blocks);
+  const blocks = await indexBlocks(options.blocks);
   const state = { head: options.head ?? Math.max(...blocks.keys()), finalized: options.finalized };
   const faults: CallFault[] = [];
-  const requests: Asked[][] = [];
+  const requests: RpcRequest[][] = [];
   const spoilt = new Map<number, { readonly fault: BlockFault; left: number }>();
   let listener: (before: number) => void = () => {};
   const timers = new Set<NodeJS.Timeout>();
 
-  const answer = answersOf(dialect, blocks, state, options.version, faultOf);
+  const answer = createRpcHandler(dialect, blocks, state, options.version, consumeBlockFault);
 
-  function faultOf(number: number): BlockFault | undefined {
+  function consumeBlockFault(number: number): BlockFault | undefined {
     const found = spoilt.get(number);
     if (found === undefined || found.left === 0) return undefined;
     found.left -= 1;
@@ -94,9 +94,10 @@ export async function ethereumNode(options: EthereumNodeOptions): Promise<Ethere
     });
   }
 
-  function answered(calls: readonly Call[], batch: boolean, fault: CallFault | undefined): object {
-    if (typeof fault === 'object' && 'error' in fault) return whole(fault.error, batch && fault.bare !== true);
-    if (calls.length > limits.items) return whole(dialect.tooMany, dialect.refusesInArray, calls[0]?.id);
+  function buildResponseBody(calls: readonly Call[], batch: boolean, fault: CallFault | undefined): object {
+    if (typeof fault === 'object' && 'error' in fault)
+      return buildRequestError(fault.error, batch && fault.bare !== true);
+    if (calls.length > limits.items) return buildRequestError(dialect.tooMany, dialect.refusesInArray, calls[0]?.id);
     const all = answers(calls);
     const [only = {}] = all;
     if (!batch) return only;
@@ -106,33 +107,33 @@ export async function ethereumNode(options: EthereumNodeOptions): Promise<Ethere
     return twist === 'twice' ? [...all, only] : all;
   }
 
-  function later(response: ServerResponse, text: string): void {
+  function respondLater(response: ServerResponse, text: string): void {
     const timer = setTimeout(() => response.end(text), options.silenceMs ?? 30_000);
     timers.add(timer);
   }
 
   const server = await serve(async (request, response) => {
-    const body = await bodyOf(request);
+    const body = await readRequestBody(request);
     if (body.length > (limits.requestBytes ?? Number.POSITIVE_INFINITY))
-      return refuse(response, 413, 'content too large');
+      return sendHttpError(response, 413, 'content too large');
     const parsed = JSON.parse(body) as Call | Call[];
     const calls = [parsed].flat();
     listener(requests.length);
     requests.push(calls.map(({ method, params }) => ({ method, params })));
     const fault = faults.shift();
     if (fault === 'drop') return request.socket.destroy();
-    if (typeof fault === 'object' && 'status' in fault) return refuse(response, fault.status, fault.text ?? '');
-    if (fault === 'gzip bomb') return bomb(response);
+    if (typeof fault === 'object' && 'status' in fault) return sendHttpError(response, fault.status, fault.text ?? '');
+    if (fault === 'gzip bomb') return sendGzipBomb(response);
     if (limits.itemsStatus !== undefined && calls.length > limits.items)
-      return refuse(response, limits.itemsStatus, '');
+      return sendHttpError(response, limits.itemsStatus, '');
     const text =
       typeof fault === 'object' && 'text' in fault
         ? fault.text
-        : JSON.stringify(answered(calls, Array.isArray(parsed), fault));
+        : JSON.stringify(buildResponseBody(calls, Array.isArray(parsed), fault));
     response.writeHead(200, { 'content-type': 'application/json' });
     if (fault === 'stall') response.write(text.slice(0, text.length >> 1));
     if (fault === 'silence' || fault === 'stall')
-      return later(response, fault === 'stall' ? text.slice(text.length >> 1) : text);
+      return respondLater(response, fault === 'stall' ? text.slice(text.length >> 1) : text);
     response.end(text);
   });
 
@@ -160,17 +161,17 @@ export async function ethereumNode(options: EthereumNodeOptions): Promise<Ethere
 const TOO_LARGE: RpcError = { code: -32003, message: 'response too large' };
 
 /** One error object for a whole request; geth gives it the id of the first call. */
-function whole(error: RpcError, inArray: boolean, first: unknown = null): object {
+function buildRequestError(error: RpcError, inArray: boolean, first: unknown = null): object {
   const one = { jsonrpc: '2.0', id: inArray ? first : null, error };
   return inArray ? [one] : one;
 }
 
-function refuse(response: ServerResponse, status: number, text: string): void {
+function sendHttpError(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { 'content-type': 'text/plain' }).end(text);
 }
 
 /** Fifty kilobytes that would unfold to fifty megabytes. */
-function bomb(response: ServerResponse): void {
+function sendGzipBomb(response: ServerResponse): void {
   response.writeHead(200, { 'content-type': 'application/json', 'content-encoding': 'gzip' });
   response.end(gzipSync(Buffer.alloc(50 << 20, ' '), { level: 1 }));
 }

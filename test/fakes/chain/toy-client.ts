@@ -11,8 +11,8 @@ import { join } from 'node:path';
  * `eth_getQuorumPayload` answers TOY_PAYLOAD. Like every client it makes itself a key.
  */
 const args = process.argv.slice(2);
-const valueOf = (flag: string): string => args[args.indexOf(flag) + 1] ?? '';
-const datadir = valueOf('--datadir');
+const getFlagValue = (flag: string): string => args[args.indexOf(flag) + 1] ?? '';
+const datadir = getFlagValue('--datadir');
 const { TOY_HEAD = '{}', TOY_REFUSES, TOY_STATELESS, TOY_HANGS, TOY_LOG, TOY_COMMANDS, TOY_PAYLOAD } = process.env;
 if (args[0] === 'version') {
   process.stdout.write(`Geth\nVersion: ${process.env['TOY_VERSION'] ?? '1.13.15'}-stable\n`);
@@ -25,11 +25,11 @@ if (TOY_COMMANDS !== undefined) appendFileSync(TOY_COMMANDS, `${args.join(' ')}\
 if (verb === 'init') {
   mkdirSync(join(datadir, 'geth'), { recursive: true });
   writeFileSync(join(datadir, 'geth', 'nodekey'), 'made by the client');
-  writeFileSync(join(datadir, 'genesis.json'), readFileSync(valueOf('init')));
+  writeFileSync(join(datadir, 'genesis.json'), readFileSync(getFlagValue('init')));
 } else if (verb === 'import' && TOY_HANGS !== undefined) {
   setInterval(() => {}, 1000);
 } else if (verb === 'import') {
-  const bytes = readFileSync(valueOf('import'));
+  const bytes = readFileSync(getFlagValue('import'));
   if (TOY_REFUSES !== undefined && bytes.includes(TOY_REFUSES, 0, 'hex')) {
     process.stderr.write('INFO reading\nERROR Import error err="invalid block 3: unknown ancestor"\n');
     process.exitCode = 1;
@@ -61,6 +61,6 @@ if (verb === 'init') {
       response.end(JSON.stringify({ jsonrpc: '2.0', id, ...answer }));
     });
   });
-  server.listen(Number(valueOf('--http.port')), '127.0.0.1');
+  server.listen(Number(getFlagValue('--http.port')), '127.0.0.1');
   process.on('SIGTERM', () => process.exit(0));
 }

@@ -1,9 +1,9 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import type { Numbers } from '../../support/numbers.ts';
+import type { SeededRandom } from '../../support/numbers.ts';
 
 /** Stands between a plugin and a replica, and cuts the connection when told to. */
-export class BadLine {
-  readonly #random: Numbers;
+export class FlakyProxy {
+  readonly #random: SeededRandom;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   /** The port of the replica. */
@@ -11,13 +11,13 @@ export class BadLine {
   /** Cuts the connection once: in the middle of the next request, or before the next response. */
   cuts: 'request' | 'answer' | undefined;
 
-  private constructor(random: Numbers) {
+  private constructor(random: SeededRandom) {
     this.#random = random;
     this.#server = createServer((client) => this.#join(client, connect(this.to, '127.0.0.1')));
   }
 
-  static async open(random: Numbers): Promise<BadLine> {
-    const line = new BadLine(random);
+  static async open(random: SeededRandom): Promise<FlakyProxy> {
+    const line = new FlakyProxy(random);
     await new Promise<void>((resolve) => line.#server.listen(0, '127.0.0.1', resolve));
     return line;
   }

@@ -33,16 +33,16 @@ import type { ReplicaServer } from '../../../src/features/lightning/replica/serv
 import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
 import { restoreNewest } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
-import { type Numbers, numbers } from '../../support/numbers.ts';
-import { BadLine } from './bad-line.ts';
-import { contents } from './contents.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { FlakyProxy } from './bad-line.ts';
+import { dumpDatabaseContents } from './contents.ts';
 import { ModelNode, NodeAborted } from './node.ts';
-import { type Life, pluginHere, workerHere } from './plugin.ts';
+import { startInProcessPlugin, startInProcessWorker, type WorkerLifecycle } from './plugin.ts';
 import { startReplica } from './replica.ts';
 import { SCHEMA } from './statements.ts';
 
 /** Counts of invariant violations. All must be 0. */
-export interface Harm {
+export interface Violations {
   /** Changes that were answered with `continue`, and are not in the restored database. */
   lost: number;
   /** Changes in the restored database that another change with the same version had replaced. */
@@ -61,11 +61,11 @@ export interface Report {
   readonly faults: Readonly<Record<string, number>>;
   readonly changes: number;
   readonly restores: number;
-  readonly harm: Readonly<Harm>;
+  readonly harm: Readonly<Violations>;
 }
 
 /** One in this many faults is a slow one. */
-const SELDOM = 25;
+const FAULTS_PER_SLOW_FAULT = 25;
 
 interface Running {
   readonly node: ModelNode;
@@ -79,12 +79,12 @@ interface Running {
 }
 
 /** Simulates one node and its replica under random faults. The seed determines all choices. */
-export class FaultyLife {
-  readonly #random: Numbers;
+export class FaultSimulation {
+  readonly #random: SeededRandom;
   readonly #folder = mkdtempSync(join(tmpdir(), 'ledgerhold-faults-'));
   readonly #replicaKey = generatePrivateKey();
   readonly #nodeKey = generatePrivateKey();
-  readonly #line: BadLine;
+  readonly #line: FlakyProxy;
   readonly #compactAt: number;
   readonly #isCareless: boolean;
   /** Whether the node may go on without its replica. */
@@ -102,13 +102,13 @@ export class FaultyLife {
   /** Which of them was answered last. */
   #answered = -1;
   readonly #faults: Record<string, number> = {};
-  readonly #harm: Harm = { lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 };
+  readonly #harm: Violations = { lost: 0, replayed: 0, older: 0, different: 0, unstopped: 0, twice: 0 };
   #changes = 0;
   #restores = 0;
 
   private constructor(
-    random: Numbers,
-    line: BadLine,
+    random: SeededRandom,
+    line: FlakyProxy,
     { isCareless, maySpool }: Record<'isCareless' | 'maySpool', boolean>,
   ) {
     this.#isCareless = isCareless;
@@ -124,9 +124,9 @@ export class FaultyLife {
    * With `isCareless` the plugin does not wait for the replica.
    */
   static async live(seed: number, faults: number, isCareless = false): Promise<Report> {
-    const random = numbers(seed);
+    const random = createSeededRandom(seed);
     const maySpool = !isCareless && seed % 2 === 1;
-    const life = new FaultyLife(random, await BadLine.open(random), { isCareless, maySpool });
+    const life = new FaultSimulation(random, await FlakyProxy.open(random), { isCareless, maySpool });
     try {
       await life.#startReplica();
       await life.#alice.node.start();
@@ -139,7 +139,10 @@ export class FaultyLife {
       }
       for (let met = 0; met < faults; met += 1) {
         // Slow faults rotate, so that a short run covers them all.
-        const slow = met % SELDOM === SELDOM - 1 ? seldom[Math.floor(met / SELDOM) % seldom.length] : undefined;
+        const slow =
+          met % FAULTS_PER_SLOW_FAULT === FAULTS_PER_SLOW_FAULT - 1
+            ? seldom[Math.floor(met / FAULTS_PER_SLOW_FAULT) % seldom.length]
+            : undefined;
         const [name, meet] = slow ?? random.one(often);
         life.#faults[name] = (life.#faults[name] ?? 0) + 1;
         if (!life.#alice.node.isRunning) await life.#alice.node.start();
@@ -208,7 +211,7 @@ export class FaultyLife {
     if (this.#random.chance(0.3)) statements.push(`DELETE FROM invoices WHERE id = ${this.#random.below(tag)};`);
     if (this.#random.chance(0.3)) statements.push(`INSERT INTO invoices (text) VALUES ('${tag}')`);
     const version = node.version + 1;
-    await node.change(statements, isKilled).catch(unlessAborted);
+    await node.change(statements, isKilled).catch(ignoreNodeAbort);
     if (node.answered !== version) return;
     this.#changes += 1;
     this.#answered = this.#sent.length - 1;
@@ -363,7 +366,7 @@ export class FaultyLife {
   async #mustStop({ node }: Running): Promise<void> {
     const before = node.version;
     if (!node.isRunning) await node.start();
-    await node.change(["INSERT INTO invoices (text) VALUES ('of the wrong node')"]).catch(unlessAborted);
+    await node.change(["INSERT INTO invoices (text) VALUES ('of the wrong node')"]).catch(ignoreNodeAbort);
     if (node.version !== before) this.#harm.unstopped += 1;
     node.close();
   }
@@ -383,13 +386,13 @@ export class FaultyLife {
     this.#harm.twice += node.strays;
     node.strays = 0;
     const database = new DatabaseSync(file, { readOnly: true });
-    const tagsOf = (of: DatabaseSync) =>
+    const readTags = (of: DatabaseSync) =>
       of
         .prepare('SELECT tag FROM changes')
         .all()
         .map(({ tag }) => Number(tag));
-    const found = new Set(tagsOf(database));
-    const committed = new Set(tagsOf(node.database));
+    const found = new Set(readTags(database));
+    const committed = new Set(readTags(node.database));
     const answered = this.#sent[this.#answered];
     // The newest change may be there though the node has not committed it. Then it is the last that was sent, or one
     // after the last answer.
@@ -399,7 +402,7 @@ export class FaultyLife {
     this.#harm.lost += [...committed].filter((tag) => !found.has(tag)).length + (isNewest || more.length > 0 ? 0 : 1);
     if (more.length > 0 && !isNewest) this.#harm.replayed += more.length;
     if (version < node.version + (answered === undefined ? 0 : 1)) this.#harm.older += 1;
-    if (more.length === 0 && !isDeepStrictEqual(contents(database), contents(node.database))) {
+    if (more.length === 0 && !isDeepStrictEqual(dumpDatabaseContents(database), dumpDatabaseContents(node.database))) {
       this.#harm.different += 1;
     }
     database.close();
@@ -411,12 +414,12 @@ export class FaultyLife {
     const place = { folder: getSpoolFolder(home, 'alice'), replica: computePin(this.#replicaKey), policy };
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => place, isCompared);
-      const open = (life: Life, report: NodeReport) => this.#open(lease, life, spooling, report);
-      running.worker = workerHere({ open, pause: () => turn(), spooling });
+      const open = (life: WorkerLifecycle, report: NodeReport) => this.#open(lease, life, spooling, report);
+      running.worker = startInProcessWorker({ open, pause: () => turn(), spooling });
       return running.worker;
     };
     const startPlugin = (): Worker => {
-      running.plugin = pluginHere({ startWorker, pause: () => turn() });
+      running.plugin = startInProcessPlugin({ startWorker, pause: () => turn() });
       return running.plugin;
     };
     const sends = (request: string): void => {
@@ -428,7 +431,7 @@ export class FaultyLife {
 
   async #open(
     lease: number,
-    { unlessKilled, onKill }: Life,
+    { unlessKilled, onKill }: WorkerLifecycle,
     spooling: Spooling,
     report: NodeReport,
   ): Promise<Connection> {
@@ -544,6 +547,6 @@ export class FaultyLife {
   }
 }
 
-function unlessAborted(error: unknown): void {
+function ignoreNodeAbort(error: unknown): void {
   if (!(error instanceof NodeAborted)) throw error;
 }

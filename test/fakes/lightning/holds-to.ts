@@ -10,12 +10,17 @@ import {
   serializeMessage,
 } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { contents } from './contents.ts';
+import { dumpDatabaseContents } from './contents.ts';
 import { ModelNode } from './node.ts';
-import { databaseAfter, type Request, sessions, whenRecorded } from './recordings.ts';
+import {
+  describeWithLightningRecordings,
+  type Request,
+  readRecordedDatabase,
+  readRecordedSessions,
+} from './recordings.ts';
 
 /** Starts a plugin that answers `continue` to every write. */
-function yes(): Worker {
+function startAcceptingPlugin(): Worker {
   const input = new PassThrough();
   const output = new PassThrough();
   const ended = Promise.withResolvers<string>();
@@ -35,26 +40,26 @@ const withoutId = (request: string): string => request.replace(/"id":"cln:(\w+)#
 const isPragma = ({ params }: Request): boolean => params.writes.every((each) => each.startsWith('PRAGMA'));
 
 /** Tests that the model does what real nodes did in these recordings. */
-export const holdsTo = (recordings: readonly string[]): void =>
-  whenRecorded('the model of lightningd', () => {
+export const testModelAgainstRecordings = (recordings: readonly string[]): void =>
+  describeWithLightningRecordings('the model of lightningd', () => {
     let folder = '';
     beforeAll(() => {
       folder = mkdtempSync(join(tmpdir(), 'ledgerhold-model-'));
     });
     afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-    const real = (name: string): DatabaseSync => {
+    const openRecordedDatabase = (name: string): DatabaseSync => {
       const file = join(folder, `${name}.sqlite3`);
-      writeFileSync(file, databaseAfter(name));
+      writeFileSync(file, readRecordedDatabase(name));
       return new DatabaseSync(file);
     };
 
     test.each(recordings)('%s: sends what a real one sent, byte for byte, and has the same database', async (name) => {
       const sent: string[] = [];
       const file = join(folder, `${name}-model.sqlite3`);
-      if (name === 'b') writeFileSync(file, databaseAfter('a'));
-      const node = new ModelNode({ file, startPlugin: yes, sends: (request) => sent.push(request) });
-      const starts = sessions(name);
+      if (name === 'b') writeFileSync(file, readRecordedDatabase('a'));
+      const node = new ModelNode({ file, startPlugin: startAcceptingPlugin, sends: (request) => sent.push(request) });
+      const starts = readRecordedSessions(name);
       const expected: string[] = [];
       for (const [at, requests] of starts.entries()) {
         const changes = requests.filter(({ method }) => method === 'db_write');
@@ -73,7 +78,7 @@ export const holdsTo = (recordings: readonly string[]): void =>
       expect(sent.filter((each) => each.includes('"method":"db_write"')).map(withoutId)).toEqual(
         expected.map(withoutId),
       );
-      expect(contents(node.database)).toEqual(contents(real(name)));
+      expect(dumpDatabaseContents(node.database)).toEqual(dumpDatabaseContents(openRecordedDatabase(name)));
       node.close();
     });
   });

@@ -20,7 +20,7 @@ export class MemoryTarget implements Target {
     const newest = await this.newest();
     const decision = classifyWrite(this.#state(), {
       version: write.version,
-      digest: digestOf(write),
+      digest: computeWriteDigest(write),
       isPragmaOnly: isPragma(write),
     });
     if (decision === 'older' || decision === 'gap') {
@@ -43,9 +43,9 @@ export class MemoryTarget implements Target {
     const write = this.#newestWrite();
     const record = this.writes.at(-1);
     if (write === undefined || record === undefined) return undefined;
-    return { version: write.version, write: digestOf(write), record: digestOf(record) };
+    return { version: write.version, write: computeWriteDigest(write), record: computeWriteDigest(record) };
   }
 }
 
 const isPragma = ({ statements }: Write): boolean => statements.every((each) => each.startsWith('PRAGMA'));
-const digestOf = (write: Write): string => JSON.stringify(write);
+const computeWriteDigest = (write: Write): string => JSON.stringify(write);

@@ -49,7 +49,7 @@ export class ModelNode {
     this.#database = new DatabaseSync(options.file);
     // Syncing only protects against power loss, which no test simulates.
     this.#database.exec('PRAGMA synchronous = OFF; PRAGMA foreign_keys = ON;');
-    this.#version = versionOf(this.#database);
+    this.#version = readDataVersion(this.#database);
   }
 
   get database(): DatabaseSync {
@@ -175,7 +175,7 @@ export class ModelNode {
   }
 }
 
-function versionOf(database: DatabaseSync): number {
+function readDataVersion(database: DatabaseSync): number {
   if (database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'vars'").get() === undefined) return 0;
   return Number(database.prepare("SELECT intval FROM vars WHERE name = 'data_version'").get()?.['intval'] ?? 0);
 }

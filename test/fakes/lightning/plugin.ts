@@ -9,22 +9,22 @@ import { runWorker, type WorkerOptions } from '../../../src/features/lightning/p
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
 /** Never settles. Stands for work that a killed process would not finish. */
-const never = (): Promise<never> => new Promise(() => {});
+const hangForever = (): Promise<never> => new Promise(() => {});
 
 /** Lets the I/O of an in-process worker stop when the worker is killed. */
-export interface Life {
+export interface WorkerLifecycle {
   /** Passes a result on, or nothing any more after the worker was killed. */
   readonly unlessKilled: <Result>(result: Promise<Result>) => Promise<Result>;
   /** Called once it is killed. */
   readonly onKill: (end: () => unknown) => void;
 }
 
-interface WorkHere extends Pick<WorkerOptions, 'pause' | 'spooling'> {
-  readonly open: (life: Life, report: NodeReport) => Promise<Connection>;
+interface InProcessWorkerOptions extends Pick<WorkerOptions, 'pause' | 'spooling'> {
+  readonly open: (life: WorkerLifecycle, report: NodeReport) => Promise<Connection>;
 }
 
 /** Runs the plugin's worker in this process. Once killed, the worker does no more I/O. */
-export function workerHere({ open, pause, spooling }: WorkHere): Worker {
+export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerOptions): Worker {
   const input = new PassThrough();
   const heard = new PassThrough();
   const said = new PassThrough();
@@ -43,17 +43,17 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
     ended.resolve('killed');
   };
   const onKill = (end: () => unknown): void => void (isDead ? end() : ends.push(end));
-  const unlessKilled: Life['unlessKilled'] = async (result) => {
-    const settled = await result.catch((error: unknown) => (isDead ? never() : Promise.reject(error)));
-    return isDead ? never() : settled;
+  const unlessKilled: WorkerLifecycle['unlessKilled'] = async (result) => {
+    const settled = await result.catch((error: unknown) => (isDead ? hangForever() : Promise.reject(error)));
+    return isDead ? hangForever() : settled;
   };
   const openAlive = async (report: NodeReport): Promise<Connection> => {
-    if (isDead) return never();
+    if (isDead) return hangForever();
     const target = await unlessKilled(open({ unlessKilled, onKill }, report));
     onKill(() => target.close().catch(() => {}));
     return target;
   };
-  const pauseAlive = async (ms: number) => (isDead ? never() : pause(ms));
+  const pauseAlive = async (ms: number) => (isDead ? hangForever() : pause(ms));
   void runWorker({
     open: openAlive,
     pause: pauseAlive,
@@ -68,7 +68,7 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
 }
 
 /** The whole plugin without processes of its own. */
-export function pluginHere(
+export function startInProcessPlugin(
   options: Pick<SupervisorOptions, 'startWorker' | 'pause' | 'isLastPlugin' | 'maxRequestBytes'>,
 ): Worker {
   const input = new PassThrough();

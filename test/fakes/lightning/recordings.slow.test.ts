@@ -1,3 +1,3 @@
-import { holdsTo } from './holds-to.ts';
+import { testModelAgainstRecordings } from './holds-to.ts';
 
-holdsTo(['c-A', 'd-B']);
+testModelAgainstRecordings(['c-A', 'd-B']);

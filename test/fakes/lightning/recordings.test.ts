@@ -1,3 +1,3 @@
-import { holdsTo } from './holds-to.ts';
+import { testModelAgainstRecordings } from './holds-to.ts';
 
-holdsTo(['a', 'b']);
+testModelAgainstRecordings(['a', 'b']);

@@ -6,7 +6,7 @@ import { describe } from '@jest/globals';
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 
 /** A group of tests that needs the recordings. */
-export const whenRecorded = (name: string, tests: () => void): void =>
+export const describeWithLightningRecordings = (name: string, tests: () => void): void =>
   fixtures === undefined ? describe.skip(`${name} (LEDGERHOLD_FIXTURES is not set)`, tests) : describe(name, tests);
 
 const read = (name: string): Buffer => gunzipSync(readFileSync(join(fixtures ?? '', 'lightning', name)));
@@ -19,7 +19,7 @@ export interface Request {
 }
 
 /** What a real lightningd sent to its plugin, a list for each start. */
-export function sessions(name: string): Request[][] {
+export function readRecordedSessions(name: string): Request[][] {
   const byProcess = new Map<number, Request[]>();
   for (const line of read(`${name}.jsonl.gz`).toString().trimEnd().split('\n')) {
     const { pid, raw } = JSON.parse(line) as { readonly pid: number; readonly raw?: string };
@@ -32,4 +32,4 @@ export function sessions(name: string): Request[][] {
 }
 
 /** Reads the real node's database as it was at the end of the recording. */
-export const databaseAfter = (name: string): Buffer => read(`${name}.sqlite3.gz`);
+export const readRecordedDatabase = (name: string): Buffer => read(`${name}.sqlite3.gz`);

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { type ReplicaForOne, startReplica } from './replica.ts';
+import { type SingleNodeReplicaOptions, startReplica } from './replica.ts';
 
 export interface ReplicaProcess {
   readonly port: number;
@@ -9,7 +9,7 @@ export interface ReplicaProcess {
 }
 
 /** A replica in a process of its own. */
-export async function spawnReplica(options: ReplicaForOne): Promise<ReplicaProcess> {
+export async function spawnReplica(options: SingleNodeReplicaOptions): Promise<ReplicaProcess> {
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', import.meta.filename], {
     env: { ...process.env, REPLICA: JSON.stringify(options) },
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -27,7 +27,7 @@ export async function spawnReplica(options: ReplicaForOne): Promise<ReplicaProce
 }
 
 if (import.meta.main) {
-  const { port } = await startReplica(JSON.parse(process.env['REPLICA'] ?? '') as ReplicaForOne);
+  const { port } = await startReplica(JSON.parse(process.env['REPLICA'] ?? '') as SingleNodeReplicaOptions);
   process.stdout.write(`${port}\n`);
   // Stdin closes when the parent exits, even if the parent was killed.
   process.stdin.on('end', () => process.exit()).resume();

@@ -1,7 +1,7 @@
 import { computePin } from '../../../src/features/lightning/identity.ts';
 import { type ReplicaServer, serveReplica } from '../../../src/features/lightning/replica/server.ts';
 
-export interface ReplicaForOne {
+export interface SingleNodeReplicaOptions {
   readonly folder: string;
   readonly key: string;
   /** The private key of the node `alice`. */
@@ -12,7 +12,11 @@ export interface ReplicaForOne {
 }
 
 /** A replica for one node, at any free port of this machine. */
-export const startReplica = ({ nodeKey, compactAt = 2 ** 30, ...options }: ReplicaForOne): Promise<ReplicaServer> =>
+export const startReplica = ({
+  nodeKey,
+  compactAt = 2 ** 30,
+  ...options
+}: SingleNodeReplicaOptions): Promise<ReplicaServer> =>
   serveReplica({
     ...options,
     nodes: new Map([['alice', [computePin(nodeKey)]]]),

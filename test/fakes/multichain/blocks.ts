@@ -73,7 +73,7 @@ export const listPermitted = ({ permissions }: State, type: string): string[] =>
   [...permissions.values()].filter((each) => each.type === type).map(({ address }) => address);
 
 /** The view of one node, which follows its own blocks. */
-export function viewChain(parameters: Chain['parameters'], readBlocks: () => readonly Block[]): Chain {
+export function createChainView(parameters: Chain['parameters'], readBlocks: () => readonly Block[]): Chain {
   const readState = (): State => replay(readBlocks().flatMap(({ transactions }) => transactions));
   return {
     parameters,

@@ -15,7 +15,7 @@ export interface WalletLock {
 export function makeWalletLock(passphrase: string | undefined): WalletLock {
   let until = 0;
   const now = (): number => Math.floor(Date.now() / 1000);
-  const readUntil = (): number => (until < now() ? 0 : until);
+  const getUnlockExpiry = (): number => (until < now() ? 0 : until);
   return {
     methods: {
       walletpassphrase: (given, seconds) => {
@@ -28,9 +28,9 @@ export function makeWalletLock(passphrase: string | undefined): WalletLock {
         until = 0;
       },
     },
-    shown: () => (passphrase === undefined ? {} : { unlocked_until: readUntil() }),
+    shown: () => (passphrase === undefined ? {} : { unlocked_until: getUnlockExpiry() }),
     guard: (method) => {
-      if (passphrase === undefined || readUntil() > 0 || !NEED_KEYS.has(method)) return;
+      if (passphrase === undefined || getUnlockExpiry() > 0 || !NEED_KEYS.has(method)) return;
       throw new Refusal(-13, 'Error: Please enter the wallet passphrase with walletpassphrase first.');
     },
   };

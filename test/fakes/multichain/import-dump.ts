@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import type { StandIn } from './node.ts';
+import type { MockMultiChainNode } from './node.ts';
 import { type Methods, Refusal } from './refusal.ts';
 
 /** `importwallet`: takes every whole line of a dump, and reports success whatever else is in the file. */
-export const importingDumps = (self: () => StandIn): Methods => ({
+export const createImportWalletMethod = (self: () => MockMultiChainNode): Methods => ({
   importwallet: (path, scans = true) => {
-    const lines = textOf(String(path)).matchAll(/^(\w+) \S+ label=(\S*) # addr=\w+$/gm);
+    const lines = readDumpFile(String(path)).matchAll(/^(\w+) \S+ label=(\S*) # addr=\w+$/gm);
     for (const [label, keys] of Map.groupBy(lines, ([, , label = '']) => label)) {
       const texts = keys.map(([, key]) => key);
       self().answer('importprivkey', texts, decodeURIComponent(label), scans);
@@ -13,7 +13,7 @@ export const importingDumps = (self: () => StandIn): Methods => ({
   },
 });
 
-function textOf(path: string): string {
+function readDumpFile(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

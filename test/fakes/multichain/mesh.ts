@@ -9,8 +9,8 @@ import {
   type State,
   type Transaction,
 } from './blocks.ts';
-import { keyOf } from './codec.ts';
-import type { Chain, Entry, StandIn } from './node.ts';
+import { deriveKey } from './codec.ts';
+import type { Chain, Entry, MockMultiChainNode } from './node.ts';
 import { type Methods, Refusal } from './refusal.ts';
 
 /** What a node keeps across a restart. */
@@ -26,7 +26,7 @@ export interface Disk {
 /** A node that runs. */
 export interface Member {
   readonly disk: Disk;
-  readonly node: StandIn;
+  readonly node: MockMultiChainNode;
   pending: Transaction[];
 }
 
@@ -141,13 +141,13 @@ function makeLedgerMethods(self: () => Member, parameters: Chain['parameters']):
     if (found === undefined) throw new Refusal(-708, `Stream with this name not found: ${String(name)}`);
     return found.createtxid;
   };
-  const permit = (kind: 'grant' | 'revoke') => (address: unknown, types: unknown) =>
+  const createPermissionMethod = (kind: 'grant' | 'revoke') => (address: unknown, types: unknown) =>
     send(self(), { kind, address: String(address), types: String(types).split(',') });
   return {
-    grant: permit('grant'),
-    revoke: permit('revoke'),
+    grant: createPermissionMethod('grant'),
+    revoke: createPermissionMethod('revoke'),
     getnewaddress: () => {
-      const key = keyOf(randomBytes(32), parameters);
+      const key = deriveKey(randomBytes(32), parameters);
       self().node.put({ address: key.address, key, label: '' });
       return key.address;
     },

@@ -2,17 +2,17 @@ import { existsSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { dirname } from 'node:path';
 import type { AddressFormat } from '../../../src/protocols/multichain/addresses.ts';
-import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
+import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import {
-  addressOfPublicKey,
-  addressOfRedeemScript,
+  derivePublicKeyAddress,
+  deriveScriptAddress,
   isAddress,
   isScriptAddress,
-  type OwnKey,
   readKey,
+  type WalletKey,
 } from './codec.ts';
 import { makeWalletLock, type WalletLock } from './encryption.ts';
-import { pausing } from './pausing.ts';
+import { createPauseState } from './pausing.ts';
 import { type Methods, Refusal } from './refusal.ts';
 
 export { Refusal } from './refusal.ts';
@@ -33,7 +33,7 @@ export interface Chain {
 /** One address of a wallet. */
 export interface Entry {
   readonly address: string;
-  key?: OwnKey;
+  key?: WalletKey;
   script?: { readonly hex: string; readonly signatures: number; readonly publicKeys: readonly string[] };
   label?: string;
   /** From which block on its transactions are known; undefined: all of them. */
@@ -72,7 +72,7 @@ export interface NodeOptions {
 }
 
 /** A mock `multichaind` that serves its wallet over JSON-RPC, based on recordings. README.md lists its limits. */
-export interface StandIn extends AsyncDisposable {
+export interface MockMultiChainNode extends AsyncDisposable {
   readonly origin: string;
   readonly wallet: ReadonlyMap<string, Entry>;
   /** How often each method was called. */
@@ -83,11 +83,11 @@ export interface StandIn extends AsyncDisposable {
   peek(method: string): unknown;
 }
 
-export async function startNode(options: NodeOptions): Promise<StandIn> {
+export async function startNode(options: NodeOptions): Promise<MockMultiChainNode> {
   const { wallet = new Map<string, Entry>() } = options;
   const lock = makeWalletLock(options.passphrase);
   const calls = new Map<string, number>();
-  const methods = methodsOf(options, wallet, lock);
+  const methods = createMethods(options, wallet, lock);
   const answer = (method: string, ...params: readonly unknown[]): unknown => {
     calls.set(method, (calls.get(method) ?? 0) + 1);
     options.before?.(method, params);
@@ -126,7 +126,7 @@ async function reply(
   answer: Answer,
 ): Promise<void> {
   if (isAway?.() === true) return void request.socket.destroy();
-  const body = await bodyOf(request);
+  const body = await readRequestBody(request);
   if (isBusy?.() === true) return void response.writeHead(503).end('Work queue depth exceeded');
   if (request.method !== 'POST') return void response.writeHead(405).end('JSONRPC server handles only POST requests');
   if (request.url !== '/') return void response.writeHead(404).end();
@@ -137,39 +137,44 @@ async function reply(
   const send = (status: number, value: unknown) =>
     void response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(value)}\n`);
   const parsed = parse(body);
-  if (parsed === undefined) return send(500, failed(new Refusal(-32700, 'Parse error'), 0));
+  if (parsed === undefined) return send(500, buildErrorResponse(new Refusal(-32700, 'Parse error'), 0));
   if (Array.isArray(parsed))
     return send(
       200,
-      parsed.map((call) => answered(call, chain, answer, true)),
+      parsed.map((call) => handleCall(call, chain, answer, true)),
     );
   if (typeof parsed !== 'object' || parsed === null) {
-    return send(500, failed(new Refusal(-32700, 'Top-level object parse error'), 0));
+    return send(500, buildErrorResponse(new Refusal(-32700, 'Top-level object parse error'), 0));
   }
-  const one = answered(parsed, chain, answer, false);
+  const one = handleCall(parsed, chain, answer, false);
   send(one.error === null ? 200 : (STATUS[one.error.code] ?? 500), one);
 }
 
-interface Answered {
+interface RpcResponse {
   readonly result: unknown;
   readonly error: { readonly code: number; readonly message: string } | null;
   readonly id: unknown;
 }
 
-const failed = ({ code, message }: Refusal, id: unknown): Answered => ({ result: null, error: { code, message }, id });
+const buildErrorResponse = ({ code, message }: Refusal, id: unknown): RpcResponse => ({
+  result: null,
+  error: { code, message },
+  id,
+});
 
-function answered(call: unknown, chain: Chain, answer: Answer, inBatch: boolean): Answered {
-  if (typeof call !== 'object' || call === null) return failed(new Refusal(-32600, 'Invalid Request object'), null);
+function handleCall(call: unknown, chain: Chain, answer: Answer, inBatch: boolean): RpcResponse {
+  if (typeof call !== 'object' || call === null)
+    return buildErrorResponse(new Refusal(-32600, 'Invalid Request object'), null);
   const { method, params = [], id = null, chain_name: name } = call as Record<string, unknown>;
   // A single call that is refused before it is looked up has no id yet.
-  const early = (message: string) => failed(new Refusal(-32600, message), inBatch ? id : 0);
-  if (typeof method !== 'string') return early('Missing method');
-  if (!Array.isArray(params)) return early('Params must be an array');
-  if (typeof name === 'string' && name !== chain.parameters['chain-name']) return early('Wrong chain name');
+  const rejectRequest = (message: string) => buildErrorResponse(new Refusal(-32600, message), inBatch ? id : 0);
+  if (typeof method !== 'string') return rejectRequest('Missing method');
+  if (!Array.isArray(params)) return rejectRequest('Params must be an array');
+  if (typeof name === 'string' && name !== chain.parameters['chain-name']) return rejectRequest('Wrong chain name');
   try {
     return { result: answer(method, ...params), error: null, id };
   } catch (error) {
-    if (error instanceof Refusal) return failed(error, error.code === -28 ? 0 : id);
+    if (error instanceof Refusal) return buildErrorResponse(error, error.code === -28 ? 0 : id);
     throw error;
   }
 }
@@ -182,23 +187,23 @@ function parse(body: string): unknown {
   }
 }
 
-function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: WalletLock): Methods {
+function createMethods(options: NodeOptions, wallet: Map<string, Entry>, lock: WalletLock): Methods {
   const { chain, subscriptions: followed = new Set<string>(), autocombinemaxinputs = 100, root = '' } = options;
   const hashAt = chain.hashAt ?? ((height: number) => height.toString(16).padStart(64, '0'));
   const form = chain.parameters;
-  const pauses = pausing();
+  const pauses = createPauseState();
   const rescan = () => {
     for (const entry of wallet.values()) delete entry.startblock;
   };
-  const listed = () => [...wallet.values()];
+  const listEntries = () => [...wallet.values()];
   const known = (asked: unknown) =>
-    listOf(asked).flatMap((address) => {
+    toStringList(asked).flatMap((address) => {
       if (!isAddress(address, form)) throw new Refusal(-5, `Invalid address: ${address}`);
       return wallet.get(address) ?? [];
     });
-  const describe = (entry: Entry) => described(entry, wallet, form);
+  const describe = (entry: Entry) => describeAddress(entry, wallet, form);
   const isWatched = ({ address }: Entry) => !describe(wallet.get(address) ?? { address }).ismine;
-  const balanceOf = (entry: Entry | undefined, watched: boolean): readonly object[] => {
+  const getBalance = (entry: Entry | undefined, watched: boolean): readonly object[] => {
     const received = chain.balances.get(entry?.address ?? '');
     if (entry === undefined || received === undefined || (isWatched(entry) && !watched)) return [];
     return received.block >= (entry.startblock ?? 0) ? received.balance : [];
@@ -221,7 +226,7 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
     ...pauses.methods,
     ...lock.methods,
     getruntimeparams: () => ({
-      handshakelocal: listed().find(({ key }) => key)?.address ?? '',
+      handshakelocal: listEntries().find(({ key }) => key)?.address ?? '',
       autocombinemininputs: 50,
       autocombinemaxinputs,
     }),
@@ -232,10 +237,10 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       if (typeof verbose !== 'boolean') {
         throw new Refusal(-8, "Invalid value for 'verbose' parameter, should be boolean");
       }
-      return listed().map((entry) => (verbose ? describe(entry) : entry.address));
+      return listEntries().map((entry) => (verbose ? describe(entry) : entry.address));
     },
     listaddresses: (asked = '*', verbose, count, start) =>
-      paged(asked === '*' ? listed() : known(asked), count, start).map((entry) => {
+      paginate(asked === '*' ? listEntries() : known(asked), count, start).map((entry) => {
         const all = describe(entry);
         return verbose === true ? all : { address: all.address, ismine: all.ismine };
       }),
@@ -255,7 +260,7 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       return key.text;
     },
     importprivkey: (texts, label = '', scans = true) => {
-      const keys = listOf(texts).map((text) => readKey(text, form));
+      const keys = toStringList(texts).map((text) => readKey(text, form));
       if (keys.includes(undefined)) throw new Refusal(-5, 'Invalid private key encoding');
       if (typeof scans === 'string') throw new Refusal(-8, 'Invalid rescan');
       const fresh = keys.flatMap((key) => (key && wallet.get(key.address)?.key === undefined ? [key] : []));
@@ -269,7 +274,7 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       if (scans !== false) rescan();
     },
     importaddress: (texts, label = '', scans = true) => {
-      const addresses = listOf(texts);
+      const addresses = toStringList(texts);
       if (!addresses.every((address) => isAddress(address, form))) {
         throw new Refusal(-5, 'Invalid MultiChain address or script');
       }
@@ -280,10 +285,10 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       if (scans !== false) rescan();
     },
     addmultisigaddress: (signatures, keys) => {
-      const publicKeys = listOf(keys).map((key) => wallet.get(key)?.key?.publicKey ?? key);
+      const publicKeys = toStringList(keys).map((key) => wallet.get(key)?.key?.publicKey ?? key);
       const length = (0x50 + publicKeys.length).toString(16);
       const hex = `${(0x50 + Number(signatures)).toString(16)}${publicKeys.map((key) => `21${key}`).join('')}${length}ae`;
-      const address = addressOfRedeemScript(hex, form);
+      const address = deriveScriptAddress(hex, form);
       const entry = wallet.get(address) ?? { address, label: '', startblock: chain.height + 1 };
       const script = { hex, publicKeys, signatures: Number(signatures) };
       wallet.set(address, Object.assign(entry, { script, isLost: false }));
@@ -293,31 +298,31 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
       write(
         `${root}${String(path)}`,
         new Refusal(-717, 'Cannot open wallet dump file'),
-        dumpOf(listed(), chain.height),
+        renderWalletDump(listEntries(), chain.height),
       ),
     backupwallet: (path) => {
       const file = `${root}${String(path)}`;
       // Where the file's folder is missing, the wallet gets the folder's name.
       const target = existsSync(dirname(file)) ? file : dirname(file);
-      write(target, new Refusal(-4, 'Error: Wallet backup failed!'), walletFileOf(listed()));
+      write(target, new Refusal(-4, 'Error: Wallet backup failed!'), buildWalletFile(listEntries()));
     },
     getmultibalances: (addresses = '*', _assets = '*', _minimum = 1, watched = false) => {
-      const asked = addresses === '*' ? listed().map(({ address }) => address) : listOf(addresses);
+      const asked = addresses === '*' ? listEntries().map(({ address }) => address) : toStringList(addresses);
       const lost = addresses === '*' ? undefined : asked.find((address) => wallet.get(address)?.isLost);
       if (lost !== undefined) throw new Refusal(-709, `Non-wallet address : ${lost}`);
-      const all = asked.map((address) => [address, balanceOf(wallet.get(address), watched === true)] as const);
+      const all = asked.map((address) => [address, getBalance(wallet.get(address), watched === true)] as const);
       const shown = addresses === '*' ? all.filter(([, balance]) => balance.length > 0) : all;
-      return { ...Object.fromEntries(shown), total: totalOf(all.flatMap(([, balance]) => balance)) };
+      return { ...Object.fromEntries(shown), total: sumBalances(all.flatMap(([, balance]) => balance)) };
     },
-    getaddressbalances: (address) => balanceOf(known(address)[0], true),
+    getaddressbalances: (address) => getBalance(known(address)[0], true),
     listpermissions: (_, addresses = '*') =>
-      addresses === '*' ? chain.permissions : permissionsOf(chain, listOf(addresses)),
+      addresses === '*' ? chain.permissions : listPermissions(chain, toStringList(addresses)),
     liststreams: (_, _verbose, count, start) =>
-      paged(chain.streams, count, start).map((each) => ({ ...each, subscribed: followed.has(each.createtxid) })),
+      paginate(chain.streams, count, start).map((each) => ({ ...each, subscribed: followed.has(each.createtxid) })),
     listassets: (_, _verbose, count, start) =>
-      paged(chain.assets, count, start).map((each) => ({ ...each, subscribed: followed.has(each.issuetxid) })),
+      paginate(chain.assets, count, start).map((each) => ({ ...each, subscribed: followed.has(each.issuetxid) })),
     subscribe: (names) => {
-      for (const name of listOf(names)) {
+      for (const name of toStringList(names)) {
         const stream = chain.streams.find((each) => [each.name, each.createtxid].includes(name));
         const asset = chain.assets.find((each) => [each.name, each.issuetxid].includes(name));
         const id = stream?.createtxid ?? asset?.issuetxid;
@@ -328,7 +333,7 @@ function methodsOf(options: NodeOptions, wallet: Map<string, Entry>, lock: Walle
   };
 }
 
-function permissionsOf({ permissions }: Chain, addresses: readonly string[]) {
+function listPermissions({ permissions }: Chain, addresses: readonly string[]) {
   const all = Map.groupBy(permissions, ({ address }) => address);
   return addresses.flatMap((address) => all.get(address) ?? []);
 }
@@ -342,7 +347,7 @@ function write(path: string, refusal: Refusal, bytes: string | Buffer): void {
 }
 
 /** What `dumpwallet` writes. */
-function dumpOf(wallet: readonly Entry[], height: number): string {
+function renderWalletDump(wallet: readonly Entry[], height: number): string {
   const head = `# Wallet dump created by MultiChain\n# * Best block at time of backup was ${height} (00),\n\n`;
   const lines = wallet.flatMap(({ address, key, label = '' }) =>
     key === undefined
@@ -353,7 +358,7 @@ function dumpOf(wallet: readonly Entry[], height: number): string {
 }
 
 /** Builds the file that `backupwallet` copies. Its first record holds the file's length. */
-function walletFileOf(wallet: readonly Entry[]): Buffer {
+function buildWalletFile(wallet: readonly Entry[]): Buffer {
   const records = Buffer.from(`${' '.repeat(512)}${wallet.map(({ key }) => key?.text ?? '').join()}`);
   const head = Buffer.from('\0\0\0\0\x0d\x04\x0cwalletdbsize\0\0\0\0', 'latin1');
   head.writeUInt32LE(head.length + records.length, head.length - 4);
@@ -361,14 +366,14 @@ function walletFileOf(wallet: readonly Entry[]): Buffer {
 }
 
 /** As `getaddresses true` shows it. */
-function described(
+function describeAddress(
   { address, key, script, label, startblock, isLost }: Entry,
   wallet: ReadonlyMap<string, Entry>,
   form: AddressFormat,
 ) {
   if (isLost === true) return { address, ismine: false, synchronized: true };
   const isScript = key === undefined && isScriptAddress(address, form);
-  const members = script?.publicKeys.map((publicKey) => addressOfPublicKey(publicKey, form)) ?? [];
+  const members = script?.publicKeys.map((publicKey) => derivePublicKeyAddress(publicKey, form)) ?? [];
   const ismine = key !== undefined || (script !== undefined && members.every((each) => wallet.get(each)?.key));
   return {
     address,
@@ -385,17 +390,17 @@ function described(
 }
 
 /** `start` counts from the end where it is negative; default: the last `count`. */
-function paged<T>(all: readonly T[], count: unknown, start: unknown): readonly T[] {
+function paginate<T>(all: readonly T[], count: unknown, start: unknown): readonly T[] {
   const size = typeof count === 'number' ? count : all.length;
   const first = typeof start === 'number' ? start : -size;
   const from = first < 0 ? Math.max(0, all.length + first) : first;
   return all.slice(from, from + size);
 }
 
-const listOf = (value: unknown): readonly string[] =>
+const toStringList = (value: unknown): readonly string[] =>
   Array.isArray(value) ? value.map(String) : String(value).split(',');
 
-function totalOf(balances: readonly object[]): object[] {
+function sumBalances(balances: readonly object[]): object[] {
   const total = new Map<string, { qty: number }>();
   for (const each of balances as { assetref: string; qty: number }[]) {
     total.set(each.assetref, { ...each, qty: (total.get(each.assetref)?.qty ?? 0) + each.qty });

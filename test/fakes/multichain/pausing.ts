@@ -11,9 +11,12 @@ const TASKS = {
 type Task = keyof typeof TASKS;
 
 /** Implements `pause` and `resume` with a real node's lenient parsing, and their flags in `getinfo`. */
-export function pausing(): { readonly methods: Methods; readonly shown: () => Readonly<Record<string, boolean>> } {
+export function createPauseState(): {
+  readonly methods: Methods;
+  readonly shown: () => Readonly<Record<string, boolean>>;
+} {
   const paused = new Set<Task>();
-  const named = (text: unknown): Task[] => {
+  const parseTasks = (text: unknown): Task[] => {
     if (typeof text !== 'string')
       throw new Refusal(-1, `value is type ${Array.isArray(text) ? 'array' : 'int'}, expected str`);
     // Words of up to four characters are ignored, and a prefix of a task name matches.
@@ -26,11 +29,11 @@ export function pausing(): { readonly methods: Methods; readonly shown: () => Re
   return {
     methods: {
       pause: (text) => {
-        for (const task of named(text)) paused.add(task);
+        for (const task of parseTasks(text)) paused.add(task);
         return 'Paused';
       },
       resume: (text) => {
-        for (const task of named(text)) paused.delete(task);
+        for (const task of parseTasks(text)) paused.delete(task);
         return 'Resumed';
       },
     },

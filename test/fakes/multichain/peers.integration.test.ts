@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 import { startOwner } from '../../support/multichain.ts';
 import { makeNetwork } from './network.ts';
-import { pausing } from './pausing.ts';
+import { createPauseState } from './pausing.ts';
 import { makePeers } from './peers.ts';
 import { Refusal } from './refusal.ts';
 
@@ -16,9 +16,11 @@ interface Recording {
 
 describeWithRecordings('pause and resume of the stand-in', () => {
   test('do what those of a real node were recorded to do, and refuse what it refuses', () => {
-    const all = JSON.parse(readFileSync(recorded('multichain/rpc/06-wallet-pause.json'), 'utf8')) as Recording[];
+    const all = JSON.parse(
+      readFileSync(getRecordingPath('multichain/rpc/06-wallet-pause.json'), 'utf8'),
+    ) as Recording[];
     const calls = all.filter(({ getinfo_after: after }) => after !== undefined);
-    const { methods, shown } = pausing();
+    const { methods, shown } = createPauseState();
     const answer = (method: string, params: readonly unknown[]) => {
       try {
         return { result: methods[method]?.(...params), error: null };

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import type { Chain, StandIn } from './node.ts';
+import type { Chain, MockMultiChainNode } from './node.ts';
 import { type Methods, Refusal } from './refusal.ts';
 
 /** Nodes that are connected: each sees the others, and what one sends reaches all that are there. */
 export interface Peers {
   /** What a node answers in such a network; for `startNode`. `self`: the node, once it has started. */
-  readonly methods: (self: () => StandIn) => Methods;
-  join(node: StandIn): void;
-  leave(node: StandIn): void;
+  readonly methods: (self: () => MockMultiChainNode) => Methods;
+  join(node: MockMultiChainNode): void;
+  leave(node: MockMultiChainNode): void;
   /** Puts what was sent into a block. Of two that spend the same, the first counts; the other one becomes invalid. */
   mine(): { readonly valid: readonly string[]; readonly invalid: readonly string[] };
 }
@@ -18,10 +18,10 @@ interface Sent {
 }
 
 export function makePeers(chain: Chain): Peers {
-  const there = new Set<StandIn>();
+  const there = new Set<MockMultiChainNode>();
   const sent: Sent[] = [];
-  const portOf = ({ origin }: StandIn) => new URL(origin).port;
-  const greeting = (node: StandIn) =>
+  const getPort = ({ origin }: MockMultiChainNode) => new URL(origin).port;
+  const getHandshakeAddress = (node: MockMultiChainNode) =>
     (node.answer('getruntimeparams') as { readonly handshakelocal: string }).handshakelocal;
   return {
     join: (node) => void there.add(node),
@@ -44,10 +44,10 @@ export function makePeers(chain: Chain): Peers {
           .filter((node) => node !== self() && there.has(self()))
           .map((node, id) => ({
             id,
-            addr: `127.0.0.1:${portOf(node)}`,
-            addrlocal: `127.0.0.1:${portOf(self())}`,
-            handshakelocal: greeting(self()),
-            handshake: greeting(node),
+            addr: `127.0.0.1:${getPort(node)}`,
+            addrlocal: `127.0.0.1:${getPort(self())}`,
+            handshakelocal: getHandshakeAddress(self()),
+            handshake: getHandshakeAddress(node),
             inbound: true,
             ...(chain.parameters['anyone-can-connect'] === true && { handshakelocal: null, handshake: null }),
           })),

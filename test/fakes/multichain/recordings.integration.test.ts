@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 import { readKey } from './codec.ts';
-import { type Chain, type NodeOptions, type StandIn, startNode } from './node.ts';
+import { type Chain, type MockMultiChainNode, type NodeOptions, startNode } from './node.ts';
 
 interface Recording {
   readonly name: string;
@@ -22,39 +22,39 @@ interface Listed {
 }
 
 const read = (file: string): Recording[] =>
-  JSON.parse(readFileSync(recorded(`multichain/rpc/${file}.json`), 'utf8')) as Recording[];
-const named = (recordings: readonly Recording[], name: string): Recording => {
+  JSON.parse(readFileSync(getRecordingPath(`multichain/rpc/${file}.json`), 'utf8')) as Recording[];
+const getRecording = (recordings: readonly Recording[], name: string): Recording => {
   const found = recordings.find((each) => each.name === name);
   if (found === undefined) throw new Error(`no recording ${name}`);
   return found;
 };
-const resultOf = <T>({ response }: Recording): T => (JSON.parse(response?.body ?? '') as { result: T }).result;
-const passwordOf = ({ request: asked }: Recording): string => {
+const parseResult = <T>({ response }: Recording): T => (JSON.parse(response?.body ?? '') as { result: T }).result;
+const extractPassword = ({ request: asked }: Recording): string => {
   const [, value = ''] = asked?.headers.find(([name]) => name === 'Authorization') ?? [];
   return Buffer.from(value.slice('Basic '.length), 'base64').toString().split(':')[1] ?? '';
 };
 
-const derivation = () =>
-  JSON.parse(readFileSync(recorded('multichain/derivation.json'), 'utf8')) as {
+const readDerivedKeys = () =>
+  JSON.parse(readFileSync(getRecordingPath('multichain/derivation.json'), 'utf8')) as {
     keys: { wif: string; address: string }[];
   };
 
 /** The recorded network as it was before `reads`. */
-function chainOf(reads: readonly Recording[], height: number): Chain {
-  const balances = resultOf<Record<string, object[]>>(named(reads, 'getmultibalances.star'));
+function buildRecordedChain(reads: readonly Recording[], height: number): Chain {
+  const balances = parseResult<Record<string, object[]>>(getRecording(reads, 'getmultibalances.star'));
   return {
     height,
-    parameters: resultOf(named(reads, 'getblockchainparams')),
+    parameters: parseResult(getRecording(reads, 'getblockchainparams')),
     balances: new Map(Object.entries(balances).map(([address, balance]) => [address, { block: 30, balance }])),
-    permissions: resultOf(named(reads, 'listpermissions')),
-    streams: resultOf(named(reads, 'liststreams')),
-    assets: resultOf(named(reads, 'listassets')),
+    permissions: parseResult(getRecording(reads, 'listpermissions')),
+    streams: parseResult(getRecording(reads, 'liststreams')),
+    assets: parseResult(getRecording(reads, 'listassets')),
   };
 }
 
 /** The wallet that a node listed. */
-function fill(node: StandIn, chain: Chain, listed: readonly Listed[]): void {
-  const texts = new Map(derivation().keys.map(({ address, wif }) => [address, wif]));
+function fill(node: MockMultiChainNode, chain: Chain, listed: readonly Listed[]): void {
+  const texts = new Map(readDerivedKeys().keys.map(({ address, wif }) => [address, wif]));
   for (const { address, hex, sigsrequired = 0, account, startblock } of listed) {
     const key = readKey(texts.get(address) ?? '', chain.parameters);
     const publicKeys = (hex ?? '').slice(2, -4).match(/(?<=^21|(?<=^(?:21.{66})+)21).{66}/g) ?? [];
@@ -69,7 +69,7 @@ function fill(node: StandIn, chain: Chain, listed: readonly Listed[]): void {
 }
 
 /** Sends what was sent to the real node. */
-async function replayed(port: number, { request: asked }: Recording): Promise<{ status: number; body: string }> {
+async function replayRequest(port: number, { request: asked }: Recording): Promise<{ status: number; body: string }> {
   const { line = '', headers = [], body = '' } = asked ?? {};
   const [method, path] = line.split(' ');
   const sent = request({
@@ -84,7 +84,7 @@ async function replayed(port: number, { request: asked }: Recording): Promise<{ 
   return { status: answer.statusCode ?? 0, body: Buffer.concat(await Array.fromAsync(answer)).toString() };
 }
 
-const jsonOr = (text: string): unknown => {
+const tryParseJson = (text: string): unknown => {
   try {
     return JSON.parse(text) as unknown;
   } catch {
@@ -92,19 +92,19 @@ const jsonOr = (text: string): unknown => {
   }
 };
 
-async function expectSame(node: StandIn, recordings: readonly Recording[]): Promise<void> {
+async function expectSame(node: MockMultiChainNode, recordings: readonly Recording[]): Promise<void> {
   const differing: object[] = [];
   for (const recording of recordings) {
     const { status, body = '' } = recording.response ?? {};
-    const answer = await replayed(Number(new URL(node.origin).port), recording);
-    const isSame = answer.status === status && isDeepStrictEqual(jsonOr(answer.body), jsonOr(body));
+    const answer = await replayRequest(Number(new URL(node.origin).port), recording);
+    const isSame = answer.status === status && isDeepStrictEqual(tryParseJson(answer.body), tryParseJson(body));
     // Whole answers would fill pages.
-    if (!isSame) differing.push({ ...answer, name: recording.name, body: firstDifference(answer.body, body) });
+    if (!isSame) differing.push({ ...answer, name: recording.name, body: describeFirstDifference(answer.body, body) });
   }
   expect(differing).toEqual([]);
 }
 
-function firstDifference(one: string, other: string): string {
+function describeFirstDifference(one: string, other: string): string {
   const at = [...one].findIndex((character, n) => character !== other[n]);
   return `${one.slice(Math.max(0, at - 80), at + 80)} ≠ ${other.slice(Math.max(0, at - 80), at + 80)}`;
 }
@@ -115,24 +115,24 @@ const LEFT_OUT =
 
 describeWithRecordings('the stand-in answers what a real MultiChain node was recorded to answer', () => {
   const start = async (options: Partial<NodeOptions> & { chain: Chain }, like: Recording) =>
-    await startNode({ password: passwordOf(like), ...options });
+    await startNode({ password: extractPassword(like), ...options });
 
   test('to calls of every form, good and bad', async () => {
     const reads = read('02-read');
-    const chain = chainOf(reads, 59);
+    const chain = buildRecordedChain(reads, 59);
     const protocol = read('03-protocol').filter(({ name }) => !LEFT_OUT.test(name));
-    const fixed = { getinfo: resultOf(named(reads, 'getinfo')) };
-    await using node = await start({ chain, fixed }, named(reads, 'getinfo'));
-    fill(node, chain, resultOf(named(reads, 'getaddresses.true')));
+    const fixed = { getinfo: parseResult(getRecording(reads, 'getinfo')) };
+    await using node = await start({ chain, fixed }, getRecording(reads, 'getinfo'));
+    fill(node, chain, parseResult(getRecording(reads, 'getaddresses.true')));
     await expectSame(node, protocol);
     expect(protocol.length).toBeGreaterThan(25);
   });
 
   test('about its wallet', async () => {
     const reads = read('02-read');
-    const chain = chainOf(reads, 59);
-    await using node = await start({ chain }, named(reads, 'getinfo'));
-    fill(node, chain, resultOf(named(reads, 'getaddresses.true')));
+    const chain = buildRecordedChain(reads, 59);
+    await using node = await start({ chain }, getRecording(reads, 'getinfo'));
+    fill(node, chain, parseResult(getRecording(reads, 'getaddresses.true')));
     const asked =
       /^(?:getaddresses|listaddresses|validateaddress|dumpprivkey|listpermissions|getmultibalances|getaddressbalances|getblockcount)/;
     const wallet = reads.filter(({ name }) => asked.test(name) && !LEFT_OUT.test(name));
@@ -142,20 +142,20 @@ describeWithRecordings('the stand-in answers what a real MultiChain node was rec
 
   test('to imports, the good ones, the refused ones, and those that do less than they say', async () => {
     const reads = read('02-read');
-    const chain = chainOf(reads, 60);
+    const chain = buildRecordedChain(reads, 60);
     const imports = read('07-import').filter(({ name }) => !LEFT_OUT.test(name) && !name.startsWith('getaddresses'));
-    await using node = await start({ chain }, named(reads, 'getinfo'));
-    fill(node, chain, resultOf(named(reads, 'getaddresses.true')));
+    await using node = await start({ chain }, getRecording(reads, 'getinfo'));
+    fill(node, chain, parseResult(getRecording(reads, 'getaddresses.true')));
     await expectSame(node, imports);
     expect(imports.length).toBeGreaterThan(20);
   });
 
   test('to a restore into a node that had one key', async () => {
-    const chain = chainOf(read('02-read'), 99);
+    const chain = buildRecordedChain(read('02-read'), 99);
     const restore = read('14-keyonly-initprivkey').filter(({ name }) => !LEFT_OUT.test(name));
-    const fixed = { getinfo: resultOf(named(restore, 'initprivkey.getinfo')) };
-    await using node = await start({ chain, fixed }, named(restore, 'initprivkey.getinfo'));
-    fill(node, chain, resultOf(named(restore, 'initprivkey.getaddresses')));
+    const fixed = { getinfo: parseResult(getRecording(restore, 'initprivkey.getinfo')) };
+    await using node = await start({ chain, fixed }, getRecording(restore, 'initprivkey.getinfo'));
+    fill(node, chain, parseResult(getRecording(restore, 'initprivkey.getaddresses')));
     await expectSame(node, restore);
     expect(restore.length).toBeGreaterThan(10);
   });

@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { readKey } from './codec.ts';
 import { makeNetwork } from './network.ts';
 import { startNode } from './node.ts';
-import { walletDat } from './wallet-dat.ts';
+import { buildWalletDat } from './wallet-dat.ts';
 
 /**
  * A stand-in for a node with a data folder, as a process that can be stopped and killed: `node replica.ts run|start|stop
@@ -26,7 +26,7 @@ export async function makeReplica(folder: string, { port, password, keys }: Sett
   const files = {
     'params.dat': 'chain-name = chain-1\n',
     'multichain.conf': 'rpcuser=multichainrpc\n',
-    'wallet.dat': walletDat(own),
+    'wallet.dat': buildWalletDat(own),
     'debug.log': 'not needed',
     'stand-in.json': JSON.stringify({
       port,

@@ -1,6 +1,6 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { listRootOf } from '../../support/chain/writer.ts';
+import { computeReferenceListRoot } from '../../support/chain/writer.ts';
 import {
   type Account,
   decodeTransaction,
@@ -105,7 +105,7 @@ export async function sealBlock(parent: ExecutedBlock, proposal: Proposal): Prom
   header[0] = toBytes(parent.hash);
   header[2] = engine === 'qbft' ? toBytes(proposer.address) : new Uint8Array(20);
   header[STATE_ROOT] = computeStateRoot(state);
-  header[4] = await listRootOf(transactions);
+  header[4] = await computeReferenceListRoot(transactions);
   header[NUMBER] = parent.number + 1;
   header[TIMESTAMP] = proposal.timestamp;
   header[EXTRA] = buildExtra(header, proposal);

@@ -2,13 +2,13 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 import { type Account, createAccount, toBytes } from './accounts.ts';
 import { splitBlocks } from './blocks.ts';
 import { type Database, exportBlocks, insertBlocks, loadDatabase, readHead, saveDatabase } from './chain.ts';
 import { runScript } from './console.ts';
 import { startRaft, stopRaft } from './raft.ts';
-import { answerCall, type Call } from './rpc.ts';
+import { type Call, handleRpcCall } from './rpc.ts';
 import { buildGenesisBlock, detectEngine, type Genesis } from './rules.ts';
 import { findForgottenChange, type RunningNode, startSealing } from './running-node.ts';
 
@@ -164,9 +164,9 @@ async function runNode(
     forgotten: findForgottenChange(database.chain, rules),
     panic: (message) => panicked.resolve({ status: 2, stderr: `panic: ${message}\n` }),
   };
-  const answer = (call: Call) => ({ jsonrpc: '2.0', id: call.id, ...answerCall(node, () => machine.nodes, call) });
+  const answer = (call: Call) => ({ jsonrpc: '2.0', id: call.id, ...handleRpcCall(node, () => machine.nodes, call) });
   await using _server = await serve(async (request, response) => {
-    const body = JSON.parse(await bodyOf(request)) as Call | Call[];
+    const body = JSON.parse(await readRequestBody(request)) as Call | Call[];
     response.writeHead(200, { 'content-type': 'application/json' });
     response.end(JSON.stringify(Array.isArray(body) ? body.map(answer) : answer(body)));
   }, Number(flags['http.port']));

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { toQuantity } from './accounts.ts';
-import { answerCall } from './rpc.ts';
+import { handleRpcCall } from './rpc.ts';
 import type { RunningNode } from './running-node.ts';
 
 const NAMESPACES = ['eth', 'admin', 'istanbul', 'miner', 'raft'];
@@ -14,7 +14,7 @@ export function runScript(nodes: readonly RunningNode[], endpoint: string, scrip
   const apis = endpoint === node.url ? node.apis : NAMESPACES;
 
   function call(method: string, params: readonly unknown[]): unknown {
-    const { result, error } = answerCall(node, () => nodes, { method, params }, apis);
+    const { result, error } = handleRpcCall(node, () => nodes, { method, params }, apis);
     if (error !== undefined) throw new Error(error.message);
     return result;
   }

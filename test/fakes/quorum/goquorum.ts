@@ -9,7 +9,7 @@ import { type Machine, runCommand } from './commands.ts';
 import { stepRaft } from './raft.ts';
 import { detectEngine } from './rules.ts';
 
-export interface GoQuorumStandIn extends AsyncDisposable {
+export interface MockGoQuorum extends AsyncDisposable {
   /** An executable with GoQuorum's command line. */
   readonly binary: string;
   readonly now: () => Date;
@@ -18,7 +18,7 @@ export interface GoQuorumStandIn extends AsyncDisposable {
 }
 
 /** Starts a mock GoQuorum whose nodes run in this process, in virtual time. Specified in `goquorum.md`. */
-export async function startGoQuorumStandIn(): Promise<GoQuorumStandIn> {
+export async function startMockGoQuorum(): Promise<MockGoQuorum> {
   const machine: Machine = { nodes: [], now: Math.floor(Date.now() / 1000) };
   const server = await serveTcp((socket) => void serveProcess(machine, socket));
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-goquorum-'));

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { RLP } from '@ethereumjs/rlp';
-import { answersOf } from '../chain/ethereum-answers.ts';
+import { createRpcHandler } from '../chain/ethereum-answers.ts';
 import { DIALECTS } from '../chain/ethereum-dialects.ts';
 import { decodeTransaction, toBytes, toQuantity } from './accounts.ts';
 import { splitBlocks } from './blocks.ts';
@@ -24,7 +24,7 @@ export interface Reply {
 type Api = Readonly<Record<string, (...params: never[]) => unknown>>;
 
 /** Answers one call of JSON-RPC. Blocks are served by the fake of an Ethereum node, in GoQuorum's dialect. */
-export function answerCall(
+export function handleRpcCall(
   node: RunningNode,
   listNodes: () => readonly RunningNode[],
   call: Call,
@@ -44,13 +44,13 @@ export function answerCall(
   const blocks = new Map(chain.map(({ number, bytes, hash }) => [number, { bytes, hash: () => hash }]));
   const state = { head: chain.length - 1, finalized: undefined };
   const head = toQuantity(readHead(node.database.chain).number);
-  const answer = answersOf(DIALECTS.quorum, blocks, state, undefined, () => undefined);
+  const answer = createRpcHandler(DIALECTS.quorum, blocks, state, undefined, () => undefined);
   return answer({ method, params: params.map((param) => (param === 'latest' ? head : param)) }) ?? {};
 }
 
 function createNodeApi(node: RunningNode, listNodes: () => readonly RunningNode[]): Api {
   const { database, rules } = node;
-  function readAccountAt(address: string, tag: string): AccountState {
+  function readAccountState(address: string, tag: string): AccountState {
     const block = tag === 'latest' ? readHead(database.chain) : database.chain[Number(tag)];
     if (block === undefined) throw new Error('header not found');
     return readAccount(block.state, address);
@@ -59,8 +59,8 @@ function createNodeApi(node: RunningNode, listNodes: () => readonly RunningNode[
     net_peerCount: () => toQuantity(findPeers(node, listNodes()).length),
     eth_blockNumber: () => toQuantity(readHead(database.chain).number),
     eth_chainId: () => toQuantity(rules.config.chainId),
-    eth_getBalance: (address: string, tag: string) => toQuantity(readAccountAt(address, tag).balance),
-    eth_getTransactionCount: (address: string, tag: string) => toQuantity(readAccountAt(address, tag).nonce),
+    eth_getBalance: (address: string, tag: string) => toQuantity(readAccountState(address, tag).balance),
+    eth_getTransactionCount: (address: string, tag: string) => toQuantity(readAccountState(address, tag).nonce),
     eth_sendRawTransaction(raw: string) {
       const fields = RLP.decode(toBytes(raw)) as Uint8Array[];
       node.pool.push(fields);

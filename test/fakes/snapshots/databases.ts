@@ -1,74 +1,83 @@
 import type { DBCluster, DBInstance } from '@aws-sdk/client-rds';
 import { type Params, Refusal } from './wire.ts';
 import {
-  arn,
-  availableAfter,
-  found,
+  assertKeyEnabled,
+  assertValidIdentifier,
+  becomeAvailableAfter,
+  buildArn,
+  getStatus,
   type Handlers,
-  idIn,
-  page,
-  refuseBadName,
-  refuseDisabledKey,
-  statusOf,
-  tagsIn,
-  text,
-  type World,
+  paginate,
+  parseIdParam,
+  parseTags,
+  type RdsState,
+  requireParam,
+  requireResource,
 } from './world.ts';
 
 /** The calls about instances and clusters; what they do is in `rds.md`. */
 export const databaseCalls: Handlers = {
   DescribeDBInstances: (params, world) => {
     const one = 'DBInstanceIdentifier' in params;
-    const id = one ? idIn(params, 'DBInstanceIdentifier') : '';
-    const all = one ? [found(world.instances, id, 'DBInstanceNotFound', 'DBInstance')] : [...world.instances.values()];
+    const id = one ? parseIdParam(params, 'DBInstanceIdentifier') : '';
+    const all = one
+      ? [requireResource(world.instances, id, 'DBInstanceNotFound', 'DBInstance')]
+      : [...world.instances.values()];
     const clusters = filter(params, 'db-cluster-id');
     const some = all.filter(({ shape }) => clusters?.includes(shape.DBClusterIdentifier ?? '') ?? true);
-    const { some: records, ...more } = page(some, params);
+    const { some: records, ...more } = paginate(some, params);
     return {
       DBInstances: records.map((each) => ({
         InstanceCreateTime: new Date(each.madeAt),
-        LatestRestorableTime: reachOf(world, each)?.to,
+        LatestRestorableTime: getRestoreWindow(world, each)?.to,
         ...each.shape,
-        DBInstanceStatus: statusOf(world, each).status,
+        DBInstanceStatus: getStatus(world, each).status,
       })),
       ...more,
     };
   },
   DescribeDBClusters: (params, world) => {
     const one = 'DBClusterIdentifier' in params;
-    const id = one ? idIn(params, 'DBClusterIdentifier') : '';
-    const all = one ? [found(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster')] : [...world.clusters.values()];
-    const { some: records, ...more } = page(all, params);
+    const id = one ? parseIdParam(params, 'DBClusterIdentifier') : '';
+    const all = one
+      ? [requireResource(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster')]
+      : [...world.clusters.values()];
+    const { some: records, ...more } = paginate(all, params);
     return {
       DBClusters: records.map((each) => ({
         ClusterCreateTime: new Date(each.madeAt),
-        EarliestRestorableTime: reachOf(world, each)?.from,
-        LatestRestorableTime: reachOf(world, each)?.to,
+        EarliestRestorableTime: getRestoreWindow(world, each)?.from,
+        LatestRestorableTime: getRestoreWindow(world, each)?.to,
         ...each.shape,
-        Status: statusOf(world, each).status,
+        Status: getStatus(world, each).status,
       })),
       ...more,
     };
   },
   RestoreDBInstanceFromDBSnapshot: (params, world) => {
-    const id = idIn(params, 'DBInstanceIdentifier');
-    const from = found(world.snapshots, idIn(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
-    refuseTaken(world.instances, id, 'DBInstanceAlreadyExists');
-    refuseUnavailable(world, from, 'InvalidDBSnapshotState');
-    refuseDisabledKey(world, from.shape.KmsKeyId);
+    const id = parseIdParam(params, 'DBInstanceIdentifier');
+    const from = requireResource(
+      world.snapshots,
+      parseIdParam(params, 'DBSnapshotIdentifier'),
+      'DBSnapshotNotFound',
+      'DBSnapshot',
+    );
+    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
+    assertSnapshotAvailable(world, from, 'InvalidDBSnapshotState');
+    assertKeyEnabled(world, from.shape.KmsKeyId);
     const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, Encrypted } = from.shape;
     const shape = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted: Encrypted };
-    return { DBInstance: bornInstance(world, id, { ...shape, ...asAsked(params) }) };
+    return { DBInstance: createInstance(world, id, { ...shape, ...parseInstanceParams(params) }) };
   },
   DescribeDBInstanceAutomatedBackups: (params, world) => {
-    const id = idIn(params, 'DBInstanceIdentifier');
-    const all = loggedAs(world, world.instances, id, 'DBInstanceAutomatedBackupNotFound');
+    const id = parseIdParam(params, 'DBInstanceIdentifier');
+    const all = listAutomatedBackups(world, world.instances, id, 'DBInstanceAutomatedBackupNotFound');
     const named = all.map(({ resource, ...each }) => ({ DBInstanceIdentifier: id, DbiResourceId: resource, ...each }));
     return { DBInstanceAutomatedBackups: named };
   },
   DescribeDBClusterAutomatedBackups: (params, world) => {
-    const id = idIn(params, 'DBClusterIdentifier');
-    const all = loggedAs(world, world.clusters, id, 'DBClusterAutomatedBackupNotFoundFault');
+    const id = parseIdParam(params, 'DBClusterIdentifier');
+    const all = listAutomatedBackups(world, world.clusters, id, 'DBClusterAutomatedBackupNotFoundFault');
     const named = all.map(({ resource, ...each }) => ({
       DBClusterIdentifier: id,
       DbClusterResourceId: resource,
@@ -77,47 +86,63 @@ export const databaseCalls: Handlers = {
     return { DBClusterAutomatedBackups: named };
   },
   RestoreDBInstanceToPointInTime: (params, world) => {
-    const id = idIn(params, 'TargetDBInstanceIdentifier');
+    const id = parseIdParam(params, 'TargetDBInstanceIdentifier');
     const from =
       'SourceDbiResourceId' in params
-        ? found(world.retained, text(params, 'SourceDbiResourceId'), 'DBInstanceAutomatedBackupNotFound', 'Backup')
-        : found(world.instances, idIn(params, 'SourceDBInstanceIdentifier'), 'DBInstanceNotFound', 'DBInstance');
-    refuseTaken(world.instances, id, 'DBInstanceAlreadyExists');
-    refuseTimeOutside(world, from, text(params, 'RestoreTime'), 'PointInTimeRestoreNotEnabled');
-    refuseDisabledKey(world, from.shape.KmsKeyId);
+        ? requireResource(
+            world.retained,
+            requireParam(params, 'SourceDbiResourceId'),
+            'DBInstanceAutomatedBackupNotFound',
+            'Backup',
+          )
+        : requireResource(
+            world.instances,
+            parseIdParam(params, 'SourceDBInstanceIdentifier'),
+            'DBInstanceNotFound',
+            'DBInstance',
+          );
+    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
+    assertRestorableTime(world, from, requireParam(params, 'RestoreTime'), 'PointInTimeRestoreNotEnabled');
+    assertKeyEnabled(world, from.shape.KmsKeyId);
     const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted } = from.shape;
     const shape = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted };
-    return { DBInstance: bornInstance(world, id, { ...shape, ...asAsked(params) }) };
+    return { DBInstance: createInstance(world, id, { ...shape, ...parseInstanceParams(params) }) };
   },
   RestoreDBClusterToPointInTime: (params, world) => {
-    const id = idIn(params, 'DBClusterIdentifier');
-    const deleted = 'SourceDbClusterResourceId' in params ? text(params, 'SourceDbClusterResourceId') : undefined;
+    const id = parseIdParam(params, 'DBClusterIdentifier');
+    const deleted =
+      'SourceDbClusterResourceId' in params ? requireParam(params, 'SourceDbClusterResourceId') : undefined;
     const from =
       deleted === undefined
-        ? found(world.clusters, idIn(params, 'SourceDBClusterIdentifier'), 'DBClusterNotFoundFault', 'DBCluster')
-        : found(world.retained, deleted, 'DBClusterAutomatedBackupNotFoundFault', 'backup');
-    refuseTaken(world.clusters, id, 'DBClusterAlreadyExistsFault');
-    refuseTimeOutside(world, from, text(params, 'RestoreToTime'), 'InvalidRestoreFault');
-    refuseDisabledKey(world, from.shape.KmsKeyId);
-    return bornCluster(world, id, from.shape, params);
+        ? requireResource(
+            world.clusters,
+            parseIdParam(params, 'SourceDBClusterIdentifier'),
+            'DBClusterNotFoundFault',
+            'DBCluster',
+          )
+        : requireResource(world.retained, deleted, 'DBClusterAutomatedBackupNotFoundFault', 'backup');
+    assertNameFree(world.clusters, id, 'DBClusterAlreadyExistsFault');
+    assertRestorableTime(world, from, requireParam(params, 'RestoreToTime'), 'InvalidRestoreFault');
+    assertKeyEnabled(world, from.shape.KmsKeyId);
+    return createCluster(world, id, from.shape, params);
   },
   RestoreDBClusterFromSnapshot: (params, world) => {
-    const id = idIn(params, 'DBClusterIdentifier');
-    const source = idIn(params, 'SnapshotIdentifier');
-    const from = found(world.clusterSnapshots, source, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
-    refuseTaken(world.clusters, id, 'DBClusterAlreadyExistsFault');
-    refuseUnavailable(world, from, 'InvalidDBClusterSnapshotStateFault');
-    refuseDisabledKey(world, from.shape.KmsKeyId);
-    return bornCluster(world, id, { ...from.shape, Engine: text(params, 'Engine') }, params);
+    const id = parseIdParam(params, 'DBClusterIdentifier');
+    const source = parseIdParam(params, 'SnapshotIdentifier');
+    const from = requireResource(world.clusterSnapshots, source, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
+    assertNameFree(world.clusters, id, 'DBClusterAlreadyExistsFault');
+    assertSnapshotAvailable(world, from, 'InvalidDBClusterSnapshotStateFault');
+    assertKeyEnabled(world, from.shape.KmsKeyId);
+    return createCluster(world, id, { ...from.shape, Engine: requireParam(params, 'Engine') }, params);
   },
   CreateDBInstance: (params, world) => {
-    const id = idIn(params, 'DBInstanceIdentifier');
-    refuseTaken(world.instances, id, 'DBInstanceAlreadyExists');
-    const cluster = 'DBClusterIdentifier' in params ? idIn(params, 'DBClusterIdentifier') : undefined;
+    const id = parseIdParam(params, 'DBInstanceIdentifier');
+    assertNameFree(world.instances, id, 'DBInstanceAlreadyExists');
+    const cluster = 'DBClusterIdentifier' in params ? parseIdParam(params, 'DBClusterIdentifier') : undefined;
     if (cluster !== undefined) {
-      const one = found(world.clusters, cluster, 'DBClusterNotFoundFault', 'DBCluster');
+      const one = requireResource(world.clusters, cluster, 'DBClusterNotFoundFault', 'DBCluster');
       const { shape } = one;
-      const { status } = statusOf(world, one);
+      const { status } = getStatus(world, one);
       if (status !== 'available') throw new Refusal('InvalidDBClusterStateFault', `The cluster is ${status}.`);
       if (params['DBInstanceClass'] === 'db.serverless' && shape.ServerlessV2ScalingConfiguration === undefined)
         throw new Refusal('InvalidDBClusterStateFault', 'Set the Serverless v2 scaling configuration first.');
@@ -127,12 +152,21 @@ export const databaseCalls: Handlers = {
         { DBInstanceIdentifier: id, IsClusterWriter: writer },
       ];
     }
-    const shape = { Engine: text(params, 'Engine'), DBClusterIdentifier: cluster, ...asAsked(params) };
-    return { DBInstance: bornInstance(world, id, shape) };
+    const shape = {
+      Engine: requireParam(params, 'Engine'),
+      DBClusterIdentifier: cluster,
+      ...parseInstanceParams(params),
+    };
+    return { DBInstance: createInstance(world, id, shape) };
   },
   ModifyDBInstance: (params, world) => {
-    const { shape } = found(world.instances, idIn(params, 'DBInstanceIdentifier'), 'DBInstanceNotFound', 'DBInstance');
-    const limit = Number(text(params, 'MaxAllocatedStorage'));
+    const { shape } = requireResource(
+      world.instances,
+      parseIdParam(params, 'DBInstanceIdentifier'),
+      'DBInstanceNotFound',
+      'DBInstance',
+    );
+    const limit = Number(requireParam(params, 'MaxAllocatedStorage'));
     if (limit < (shape.AllocatedStorage ?? 0) * 1.1) {
       throw new Refusal('InvalidParameterCombination', 'The limit is less than 10 % above the allocated storage.');
     }
@@ -140,7 +174,7 @@ export const databaseCalls: Handlers = {
     return { DBInstance: shape };
   },
   DescribeDBSubnetGroups: (params, world) => {
-    const name = optional(params, 'DBSubnetGroupName');
+    const name = getOptionalParam(params, 'DBSubnetGroupName');
     const names = new Set([...world.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));
     const known = [...names].filter((each) => each !== undefined && (name === undefined || name === each));
     if (name !== undefined && known.length === 0) {
@@ -152,32 +186,38 @@ export const databaseCalls: Handlers = {
   },
 };
 
-export const clusterNames = (world: World, id: string) => ({
+export const buildClusterNames = (world: RdsState, id: string) => ({
   DBClusterIdentifier: id,
-  DBClusterArn: arn(world, 'cluster', id),
+  DBClusterArn: buildArn(world, 'cluster', id),
   Endpoint: `${id}.cluster-fake.${world.region}.rds.amazonaws.com`,
 });
 
-export const instanceNames = (world: World, id: string) => ({
+export const buildInstanceNames = (world: RdsState, id: string) => ({
   DBInstanceIdentifier: id,
-  DBInstanceArn: arn(world, 'db', id),
+  DBInstanceArn: buildArn(world, 'db', id),
   Endpoint: { Address: `${id}.fake.${world.region}.rds.amazonaws.com`, Port: 5432 },
 });
 
-function bornInstance(world: World, id: string, fields: DBInstance): DBInstance {
-  const shape = { ...fields, ...instanceNames(world, id) };
-  world.instances.set(id, { shape, madeAt: world.now().getTime(), course: availableAfter(600) });
+function createInstance(world: RdsState, id: string, fields: DBInstance): DBInstance {
+  const shape = { ...fields, ...buildInstanceNames(world, id) };
+  world.instances.set(id, { shape, madeAt: world.now().getTime(), course: becomeAvailableAfter(600) });
   return { ...shape, DBInstanceStatus: 'creating' };
 }
 
-type Born = Pick<DBCluster, 'Engine' | 'EngineVersion' | 'AllocatedStorage' | 'KmsKeyId' | 'StorageEncrypted'>;
+type InheritedFields = Pick<
+  DBCluster,
+  'Engine' | 'EngineVersion' | 'AllocatedStorage' | 'KmsKeyId' | 'StorageEncrypted'
+>;
 
-function bornCluster(world: World, id: string, from: Born, params: Params) {
+function createCluster(world: RdsState, id: string, from: InheritedFields, params: Params) {
   const { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted } = from;
   const kept = { Engine, EngineVersion, AllocatedStorage, KmsKeyId, StorageEncrypted };
-  const groups = { VpcSecurityGroups: securityGroups(params), DBSubnetGroup: optional(params, 'DBSubnetGroupName') };
-  const asked = { Port: Number(params['Port'] ?? 5432), TagList: tagsIn(params) };
-  const DBClusterInstanceClass = optional(params, 'DBClusterInstanceClass');
+  const groups = {
+    VpcSecurityGroups: parseSecurityGroups(params),
+    DBSubnetGroup: getOptionalParam(params, 'DBSubnetGroupName'),
+  };
+  const asked = { Port: Number(params['Port'] ?? 5432), TagList: parseTags(params) };
+  const DBClusterInstanceClass = getOptionalParam(params, 'DBClusterInstanceClass');
   const range = params['ServerlessV2ScalingConfiguration'] as Record<'MinCapacity' | 'MaxCapacity', string> | undefined;
   const scales = range && {
     ServerlessV2ScalingConfiguration: {
@@ -185,89 +225,94 @@ function bornCluster(world: World, id: string, from: Born, params: Params) {
       MaxCapacity: Number(range.MaxCapacity),
     },
   };
-  const names = clusterNames(world, id);
+  const names = buildClusterNames(world, id);
   const shape: DBCluster = { ...kept, ...groups, ...asked, ...scales, ...names, DBClusterMembers: [] };
-  world.clusters.set(id, { shape, madeAt: world.now().getTime(), course: availableAfter(600) });
-  if (DBClusterInstanceClass !== undefined) bringInstances(world, { ...shape, DBClusterInstanceClass });
+  world.clusters.set(id, { shape, madeAt: world.now().getTime(), course: becomeAvailableAfter(600) });
+  if (DBClusterInstanceClass !== undefined) addMultiAzInstances(world, { ...shape, DBClusterInstanceClass });
   return { DBCluster: { ...shape, Status: 'creating' } };
 }
 
 /** The automated backups of a database, or of deleted ones with its name. */
-function loggedAs(world: World, living: ReadonlyMap<string, Logged>, id: string, code: string) {
+function listAutomatedBackups(
+  world: RdsState,
+  living: ReadonlyMap<string, BackedUpDatabase>,
+  id: string,
+  code: string,
+) {
   const own = living.get(id);
   const all =
     own === undefined ? [...world.retained].filter(([, each]) => each.name === id) : [[undefined, own] as const];
   if (all.length === 0) throw new Refusal(code, `${id} has no automated backups.`, 404);
   return all.flatMap(([resource, each]) => {
-    const reach = reachOf(world, each);
+    const reach = getRestoreWindow(world, each);
     return reach === undefined ? [] : [{ resource, RestoreWindow: { EarliestTime: reach.from, LatestTime: reach.to } }];
   });
 }
 
-interface Logged {
+interface BackedUpDatabase {
   readonly madeAt: number;
   readonly shape: DBInstance | DBCluster;
   readonly deletedAt?: number;
 }
 
 /** Undefined without automated backups. */
-function reachOf(world: World, { madeAt, shape, deletedAt }: Logged) {
+function getRestoreWindow(world: RdsState, { madeAt, shape, deletedAt }: BackedUpDatabase) {
   const { BackupRetentionPeriod: days = 7 } = shape;
   if (days === 0) return undefined;
   const now = world.now().getTime();
   return { from: new Date(Math.max(madeAt, now - days * 86_400_000)), to: new Date(deletedAt ?? now - 300_000) };
 }
 
-function refuseTimeOutside(world: World, from: Logged, time: string, disabled: string): void {
-  const reach = reachOf(world, from);
+function assertRestorableTime(world: RdsState, from: BackedUpDatabase, time: string, disabled: string): void {
+  const reach = getRestoreWindow(world, from);
   if (reach === undefined) throw new Refusal(disabled, 'Automated backups are off.');
   if (new Date(time) >= reach.from && new Date(time) < reach.to) return;
   throw new Refusal('InvalidParameterValue', `The time ${time} is not in the restore window.`);
 }
 
 /** A Multi-AZ cluster is a writer and two readers. */
-function bringInstances(world: World, cluster: DBCluster): void {
+function addMultiAzInstances(world: RdsState, cluster: DBCluster): void {
   const { DBClusterIdentifier: id, DBClusterInstanceClass: DBInstanceClass, Engine } = cluster;
   for (const [index, name] of ['one', 'two', 'three'].map((each) => `${id}-instance-${each}`).entries()) {
     cluster.DBClusterMembers?.push({ DBInstanceIdentifier: name, IsClusterWriter: index === 0 });
-    bornInstance(world, name, { Engine, DBInstanceClass, DBClusterIdentifier: id });
+    createInstance(world, name, { Engine, DBInstanceClass, DBClusterIdentifier: id });
   }
 }
 
 /** Reads the settings of a new instance from the request. */
-function asAsked(params: Params): DBInstance {
-  const subnets = optional(params, 'DBSubnetGroupName');
-  const parameters = optional(params, 'DBParameterGroupName');
-  const options = optional(params, 'OptionGroupName');
+function parseInstanceParams(params: Params): DBInstance {
+  const subnets = getOptionalParam(params, 'DBSubnetGroupName');
+  const parameters = getOptionalParam(params, 'DBParameterGroupName');
+  const options = getOptionalParam(params, 'OptionGroupName');
   return {
-    DBInstanceClass: optional(params, 'DBInstanceClass'),
+    DBInstanceClass: getOptionalParam(params, 'DBInstanceClass'),
     MultiAZ: params['MultiAZ'] === 'true',
     DeletionProtection: params['DeletionProtection'] === 'true',
     IAMDatabaseAuthenticationEnabled: params['EnableIAMDatabaseAuthentication'] === 'true',
-    VpcSecurityGroups: securityGroups(params),
-    TagList: tagsIn(params),
+    VpcSecurityGroups: parseSecurityGroups(params),
+    TagList: parseTags(params),
     ...(subnets === undefined ? {} : { DBSubnetGroup: { DBSubnetGroupName: subnets } }),
     ...(parameters === undefined ? {} : { DBParameterGroups: [{ DBParameterGroupName: parameters }] }),
     ...(options === undefined ? {} : { OptionGroupMemberships: [{ OptionGroupName: options }] }),
   };
 }
 
-const securityGroups = (params: Params) =>
+const parseSecurityGroups = (params: Params) =>
   ((params['VpcSecurityGroupIds'] ?? []) as readonly string[]).map((id) => ({ VpcSecurityGroupId: id }));
 
-const optional = (params: Params, name: string): string | undefined =>
-  name in params ? text(params, name) : undefined;
+const getOptionalParam = (params: Params, name: string): string | undefined =>
+  name in params ? requireParam(params, name) : undefined;
 
 const filter = (params: Params, name: string): readonly string[] | undefined =>
   ((params['Filters'] ?? []) as unknown as { Name: string; Values: string[] }[]).find(({ Name }) => Name === name)
     ?.Values;
 
-function refuseTaken(taken: ReadonlyMap<string, unknown>, id: string, code: string): void {
-  refuseBadName(id, 63);
+function assertNameFree(taken: ReadonlyMap<string, unknown>, id: string, code: string): void {
+  assertValidIdentifier(id, 63);
   if (taken.has(id)) throw new Refusal(code, `${id} already exists.`);
 }
 
-function refuseUnavailable(world: World, snapshot: Parameters<typeof statusOf>[1], code: string): void {
-  const { status } = statusOf(world, snapshot);
+function assertSnapshotAvailable(world: RdsState, snapshot: Parameters<typeof getStatus>[1], code: string): void {
+  const { status } = getStatus(world, snapshot);
   if (status !== 'available') throw new Refusal(code, `The snapshot is ${status}.`);
 }

@@ -14,12 +14,12 @@ import {
   RestoreDBInstanceFromDBSnapshotCommand,
 } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
-import { fakeRds } from './rds.ts';
-import { always, until } from './world.ts';
+import { createFakeRds } from './rds.ts';
+import { holdStatus, holdStatusThen } from './world.ts';
 
 function world() {
   let time = Date.parse('2026-11-01T00:00:00Z');
-  const rds = fakeRds({ now: () => new Date(time) });
+  const rds = createFakeRds({ now: () => new Date(time) });
   rds.addInstance('ledger');
   return { rds, pass: (seconds: number) => void (time += seconds * 1000) };
 }
@@ -32,7 +32,7 @@ const create = (id: string, source = 'ledger') =>
       { Key: 'c', Value: '' },
     ],
   });
-const seen = async (client: RDSClient, id: string) =>
+const describeSnapshot = async (client: RDSClient, id: string) =>
   (await client.send(new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id }))).DBSnapshots?.[0];
 
 test('a snapshot is on its way, then available, with the tags it was made with; over HTTP and without', async () => {
@@ -43,11 +43,15 @@ test('a snapshot is on its way, then available, with the tags it was made with; 
     [rds.client(), 'two'],
   ] as const) {
     await client.send(create(id));
-    expect(await seen(client, id)).toMatchObject({ Status: 'creating', PercentProgress: 0, Engine: 'postgres' });
+    expect(await describeSnapshot(client, id)).toMatchObject({
+      Status: 'creating',
+      PercentProgress: 0,
+      Engine: 'postgres',
+    });
     pass(60);
-    expect(await seen(client, id)).toMatchObject({ Status: 'creating', PercentProgress: 50 });
+    expect(await describeSnapshot(client, id)).toMatchObject({ Status: 'creating', PercentProgress: 50 });
     pass(60);
-    const { TagList, SnapshotCreateTime, Status } = (await seen(client, id)) ?? {};
+    const { TagList, SnapshotCreateTime, Status } = (await describeSnapshot(client, id)) ?? {};
     expect(TagList).toEqual([
       { Key: 'a:b', Value: 'é & <1>' },
       { Key: 'c', Value: '' },
@@ -62,7 +66,7 @@ test('a snapshot is on its way, then available, with the tags it was made with; 
 test('what the service refuses is refused, by the names that the SDK gives', async () => {
   const { rds } = world();
   const client = rds.client({ maxAttempts: 1 });
-  rds.addInstance('busy', {}, until(60, 'modifying', always('available')));
+  rds.addInstance('busy', {}, holdStatusThen(60, 'modifying', holdStatus('available')));
   rds.addInstance('member', { DBClusterIdentifier: 'c' });
   rds.addInstance('locked', { KmsKeyId: 'key-1' });
   rds.world.disabledKeys.add('key-1');
@@ -82,7 +86,9 @@ test('what the service refuses is refused, by the names that the SDK gives', asy
   await expect(client.send(create('two'))).rejects.toThrow(
     expect.objectContaining({ name: 'SnapshotQuotaExceededFault' }),
   );
-  await expect(seen(client, 'none')).rejects.toThrow(expect.objectContaining({ name: 'DBSnapshotNotFoundFault' }));
+  await expect(describeSnapshot(client, 'none')).rejects.toThrow(
+    expect.objectContaining({ name: 'DBSnapshotNotFoundFault' }),
+  );
 });
 
 test('a call can be refused or lose its answer; a lost answer has its effect, and the client asks again', async () => {
@@ -90,7 +96,7 @@ test('a call can be refused or lose its answer; a lost answer has its effect, an
   rds.onCall(({ action }) => (action === 'CreateDBSnapshot' && rds.log.length === 1 ? 'answer lost' : undefined));
   await expect(rds.client().send(create('one'))).rejects.toThrow('already exists');
   rds.onCall(() => ({ code: 'Throttling' }));
-  await expect(seen(rds.client({ maxAttempts: 1 }), 'one')).rejects.toThrow(
+  await expect(describeSnapshot(rds.client({ maxAttempts: 1 }), 'one')).rejects.toThrow(
     expect.objectContaining({ name: 'Throttling' }),
   );
   expect(rds.log.map(({ refused }) => refused)).toEqual(['answer lost', 'DBSnapshotAlreadyExists', 'Throttling']);
@@ -103,11 +109,14 @@ test('copies count for the quota, and what is deleted is gone', async () => {
   pass(120);
   const names = { SourceDBSnapshotIdentifier: 'one', TargetDBSnapshotIdentifier: 'copy' };
   await client.send(new CopyDBSnapshotCommand({ ...names, CopyTags: true, KmsKeyId: 'other' }));
-  expect(await seen(client, 'copy')).toMatchObject({ KmsKeyId: 'other', TagList: [{ Key: 'a:b' }, { Key: 'c' }] });
+  expect(await describeSnapshot(client, 'copy')).toMatchObject({
+    KmsKeyId: 'other',
+    TagList: [{ Key: 'a:b' }, { Key: 'c' }],
+  });
   const { AccountQuotas } = await client.send(new DescribeAccountAttributesCommand());
   expect(AccountQuotas).toContainEqual({ AccountQuotaName: 'ManualSnapshots', Used: 2, Max: 100 });
   await client.send(new DeleteDBSnapshotCommand({ DBSnapshotIdentifier: 'one' }));
-  await expect(seen(client, 'one')).rejects.toThrow('not found');
+  await expect(describeSnapshot(client, 'one')).rejects.toThrow('not found');
 });
 
 test('restores stand beside what they were taken of, and a cluster gets its members', async () => {
@@ -154,9 +163,9 @@ describe('between two accounts and Regions', () => {
   const THEIR_KEY = 'arn:aws:kms:eu-west-1:222222222222:key/2';
   const SOURCE = 'arn:aws:rds:eu-central-1:111111111111:snapshot:one';
 
-  async function accounts() {
+  async function setUpAccounts() {
     const { rds: first, pass } = world();
-    const second = fakeRds({ now: first.world.now, account: '222222222222', region: 'eu-west-1' });
+    const second = createFakeRds({ now: first.world.now, account: '222222222222', region: 'eu-west-1' });
     second.world.elsewhere.push(first.world);
     first.addInstance('ledger', { KmsKeyId: KEY });
     await first.client().send(create('one'));
@@ -177,7 +186,7 @@ describe('between two accounts and Regions', () => {
   const refused = (name: string) => expect.objectContaining({ name });
 
   test('a snapshot is found while it is shared, over a signed URL, and copied without its tags', async () => {
-    const { first, second, pass, share, copy } = await accounts();
+    const { first, second, pass, share, copy } = await setUpAccounts();
     await expect(share()).rejects.toThrow(refused('InvalidDBSnapshotStateFault'));
     pass(120);
     await expect(copy()).rejects.toThrow(refused('DBSnapshotNotFoundFault'));
@@ -188,7 +197,7 @@ describe('between two accounts and Regions', () => {
     ]);
     await copy();
     expect(second.log.at(-1)?.params['PreSignedUrl']).toMatch(/^https:\/\/rds\.eu-central-1\..*X-Amz-Signature=/);
-    expect(await seen(second.client(), 'copy')).toMatchObject({
+    expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({
       Status: 'copying',
       KmsKeyId: THEIR_KEY,
       TagList: [],
@@ -200,11 +209,11 @@ describe('between two accounts and Regions', () => {
     await first.client().send(new ModifyDBSnapshotAttributeCommand(ending));
     expect([...(first.world.shared.get(SOURCE) ?? [])]).toEqual([]);
     pass(120);
-    expect(await seen(second.client(), 'copy')).toMatchObject({ Status: 'available' });
+    expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'available' });
   });
 
   test('both keys must be open to the copier, and the copy’s in its Region', async () => {
-    const { first, pass, share, copy } = await accounts();
+    const { first, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();
     await expect(copy(KEY)).rejects.toThrow(refused('KMSKeyNotAccessibleFault'));
@@ -216,12 +225,12 @@ describe('between two accounts and Regions', () => {
   });
 
   test('a source that is deleted meanwhile makes a copy fail', async () => {
-    const { first, second, pass, share, copy } = await accounts();
+    const { first, second, pass, share, copy } = await setUpAccounts();
     pass(120);
     await share();
     await copy();
     await first.client().send(new DeleteDBSnapshotCommand({ DBSnapshotIdentifier: 'one' }));
     pass(30);
-    expect(await seen(second.client(), 'copy')).toMatchObject({ Status: 'failed' });
+    expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({ Status: 'failed' });
   });
 });

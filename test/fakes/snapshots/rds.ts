@@ -1,12 +1,12 @@
 import { type DBCluster, type DBInstance, RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
 import { copyCalls } from './copies.ts';
-import { clusterNames, databaseCalls, instanceNames } from './databases.ts';
+import { buildClusterNames, buildInstanceNames, databaseCalls } from './databases.ts';
 import { snapshotCalls } from './snapshots.ts';
-import { type Answer, AnswerLost, type Params, Refusal, requestHandler, served } from './wire.ts';
-import { always, availableAfter, type Course, type Handlers, type World } from './world.ts';
+import { type Answer, AnswerLost, createRequestHandler, type Params, Refusal, serveQueryProtocol } from './wire.ts';
+import { becomeAvailableAfter, type Handlers, holdStatus, type Lifecycle, type RdsState } from './world.ts';
 
 /** One call as it came, and how it ended. */
-export interface Called {
+export interface LoggedCall {
   readonly action: string;
   readonly params: Params;
   readonly at: Date;
@@ -28,8 +28,8 @@ export interface FakeRdsProps {
 const CALLS: Handlers = { ...snapshotCalls, ...copyCalls, ...databaseCalls };
 
 /** Behaves as `rds.md` says. */
-export function fakeRds({ now, account = '111111111111', region = 'eu-central-1', calls = {} }: FakeRdsProps) {
-  const world: World = {
+export function createFakeRds({ now, account = '111111111111', region = 'eu-central-1', calls = {} }: FakeRdsProps) {
+  const world: RdsState = {
     now,
     account,
     region,
@@ -40,22 +40,22 @@ export function fakeRds({ now, account = '111111111111', region = 'eu-central-1'
     clusterSnapshots: new Map(),
     quota: 100,
     disabledKeys: new Set(),
-    course: () => availableAfter(120),
+    course: () => becomeAvailableAfter(120),
     closedKeys: new Set(),
     defaultKeys: new Set(),
     shared: new Map(),
     elsewhere: [],
   };
   const handlers: Handlers = { ...CALLS, ...calls };
-  const log: Called[] = [];
-  const state: { fault: (call: Called) => Fault | undefined } = { fault: () => undefined };
+  const log: LoggedCall[] = [];
+  const state: { fault: (call: LoggedCall) => Fault | undefined } = { fault: () => undefined };
 
   const call = async (action: string, params: Params): Promise<Answer> => {
-    const called: Called = { action, params, at: now() };
+    const called: LoggedCall = { action, params, at: now() };
     log.push(called);
     try {
       const fault = state.fault(called);
-      if (fault !== undefined && fault !== 'answer lost') throw refusalOf(fault);
+      if (fault !== undefined && fault !== 'answer lost') throw toRefusal(fault);
       const handler = handlers[action];
       if (handler === undefined) throw new Refusal('InvalidAction', `the fake has no call ${action}`);
       const answer = handler(params, world);
@@ -74,26 +74,26 @@ export function fakeRds({ now, account = '111111111111', region = 'eu-central-1'
     log,
     call,
     /** Sets the function that picks a fault for each call. Default: no faults. */
-    onCall: (fault: (call: Called) => Fault | undefined) => void (state.fault = fault),
+    onCall: (fault: (call: LoggedCall) => Fault | undefined) => void (state.fault = fault),
     /** The SDK's client, with no network between. */
-    client: (more: RDSClientConfig = {}) => client({ requestHandler: requestHandler(call) as never, ...more }),
+    client: (more: RDSClientConfig = {}) => client({ requestHandler: createRequestHandler(call) as never, ...more }),
     /** Serves the fake over HTTP, and returns the server with an SDK client for it. */
     serve: async (more: RDSClientConfig = {}) => {
-      const server = await served(call);
+      const server = await serveQueryProtocol(call);
       return Object.assign(server, { client: client({ endpoint: server.origin, ...more }) });
     },
-    addInstance: (id: string, fields: DBInstance = {}, course: Course = always('available')) => {
-      const shape = { ...DEFAULTS, ...INSTANCE, ...instanceNames(world, id), ...fields };
+    addInstance: (id: string, fields: DBInstance = {}, course: Lifecycle = holdStatus('available')) => {
+      const shape = { ...DEFAULTS, ...INSTANCE, ...buildInstanceNames(world, id), ...fields };
       world.instances.set(id, { shape, madeAt: now().getTime(), course });
     },
-    addCluster: (id: string, fields: DBCluster = {}, course: Course = always('available')) => {
-      const shape = { ...DEFAULTS, ...CLUSTER, ...clusterNames(world, id), ...fields };
+    addCluster: (id: string, fields: DBCluster = {}, course: Lifecycle = holdStatus('available')) => {
+      const shape = { ...DEFAULTS, ...CLUSTER, ...buildClusterNames(world, id), ...fields };
       world.clusters.set(id, { shape, madeAt: now().getTime(), course });
     },
   };
 }
 
-export type FakeRds = ReturnType<typeof fakeRds>;
+export type FakeRds = ReturnType<typeof createFakeRds>;
 
 const DEFAULTS = { Engine: 'postgres', EngineVersion: '15.8', AllocatedStorage: 100, MultiAZ: true };
 const INSTANCE: DBInstance = {
@@ -114,5 +114,5 @@ const CLUSTER: DBCluster = {
   KmsKeyId: 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111',
 };
 
-const refusalOf = ({ code, status }: Exclude<Fault, string>): Refusal =>
+const toRefusal = ({ code, status }: Exclude<Fault, string>): Refusal =>
   new Refusal(code, `refused by the test: ${code}`, status ?? (code === 'ServiceUnavailable' ? 503 : 400));

@@ -1,21 +1,21 @@
 import type { DBClusterSnapshot, DBSnapshot } from '@aws-sdk/client-rds';
 import { type Params, Refusal } from './wire.ts';
 import {
-  arn,
+  assertKeyEnabled,
+  assertValidIdentifier,
+  buildArn,
   type Cluster,
   type ClusterSnapshot,
-  found,
+  getStatus,
   type Handlers,
   type Instance,
-  idIn,
-  page,
-  refuseBadName,
-  refuseDisabledKey,
+  paginate,
+  parseIdParam,
+  parseTags,
+  type RdsState,
+  requireParam,
+  requireResource,
   type Snapshot,
-  statusOf,
-  tagsIn,
-  text,
-  type World,
 } from './world.ts';
 
 const TAKABLE = ['available', 'storage-optimization'];
@@ -23,78 +23,94 @@ const TAKABLE = ['available', 'storage-optimization'];
 /** The calls about snapshots, of instances and of clusters; what they do is in `rds.md`. */
 export const snapshotCalls: Handlers = {
   CreateDBSnapshot: (params, world) => {
-    const id = idIn(params, 'DBSnapshotIdentifier');
-    const source = found(world.instances, idIn(params, 'DBInstanceIdentifier'), 'DBInstanceNotFound', 'DBInstance');
-    refuseNew(world, world.snapshots, id, 'DBSnapshotAlreadyExists', 'SnapshotQuotaExceeded');
+    const id = parseIdParam(params, 'DBSnapshotIdentifier');
+    const source = requireResource(
+      world.instances,
+      parseIdParam(params, 'DBInstanceIdentifier'),
+      'DBInstanceNotFound',
+      'DBInstance',
+    );
+    assertCanCreateSnapshot(world, world.snapshots, id, 'DBSnapshotAlreadyExists', 'SnapshotQuotaExceeded');
     if (source.shape.Engine?.startsWith('aurora') || source.shape.DBClusterIdentifier !== undefined) {
       throw new Refusal('InvalidParameterValue', 'Snapshots of members of a cluster are taken of the cluster.');
     }
-    refuseState(world, source, 'InvalidDBInstanceState');
-    refuseDisabledKey(world, source.shape.KmsKeyId);
-    const snapshot: Snapshot = { shape: ofInstance(world, id, source, params), ...born(world, id) };
+    assertSourceAvailable(world, source, 'InvalidDBInstanceState');
+    assertKeyEnabled(world, source.shape.KmsKeyId);
+    const snapshot: Snapshot = {
+      shape: buildInstanceSnapshot(world, id, source, params),
+      ...startLifecycle(world, id),
+    };
     world.snapshots.set(id, snapshot);
-    return { DBSnapshot: seenSnapshot(world, snapshot) };
+    return { DBSnapshot: describeSnapshot(world, snapshot) };
   },
   CreateDBClusterSnapshot: (params, world) => {
-    const id = idIn(params, 'DBClusterSnapshotIdentifier');
-    const source = found(world.clusters, idIn(params, 'DBClusterIdentifier'), 'DBClusterNotFoundFault', 'DBCluster');
+    const id = parseIdParam(params, 'DBClusterSnapshotIdentifier');
+    const source = requireResource(
+      world.clusters,
+      parseIdParam(params, 'DBClusterIdentifier'),
+      'DBClusterNotFoundFault',
+      'DBCluster',
+    );
     const taken = world.clusterSnapshots;
-    refuseNew(world, taken, id, 'DBClusterSnapshotAlreadyExistsFault', 'SnapshotQuotaExceeded');
-    refuseState(world, source, 'InvalidDBClusterStateFault');
-    refuseDisabledKey(world, source.shape.KmsKeyId);
-    const snapshot: ClusterSnapshot = { shape: ofCluster(world, id, source, params), ...born(world, id) };
+    assertCanCreateSnapshot(world, taken, id, 'DBClusterSnapshotAlreadyExistsFault', 'SnapshotQuotaExceeded');
+    assertSourceAvailable(world, source, 'InvalidDBClusterStateFault');
+    assertKeyEnabled(world, source.shape.KmsKeyId);
+    const snapshot: ClusterSnapshot = {
+      shape: buildClusterSnapshot(world, id, source, params),
+      ...startLifecycle(world, id),
+    };
     taken.set(id, snapshot);
-    return { DBClusterSnapshot: seenClusterSnapshot(world, snapshot) };
+    return { DBClusterSnapshot: describeClusterSnapshot(world, snapshot) };
   },
   DescribeDBSnapshots: (params, world) => {
-    const all = 'DBSnapshotIdentifier' in params ? [snapshotNamed(params, world)] : [...world.snapshots.values()];
-    const wanted = idOf(params, 'DBInstanceIdentifier');
+    const all = 'DBSnapshotIdentifier' in params ? [getSnapshot(params, world)] : [...world.snapshots.values()];
+    const wanted = getOptionalId(params, 'DBInstanceIdentifier');
     const some = all.filter(({ shape }) => wanted === undefined || shape.DBInstanceIdentifier === wanted);
-    const { some: records, ...more } = page(some, params);
-    return { DBSnapshots: records.map((each) => seenSnapshot(world, each)), ...more };
+    const { some: records, ...more } = paginate(some, params);
+    return { DBSnapshots: records.map((each) => describeSnapshot(world, each)), ...more };
   },
   DescribeDBClusterSnapshots: (params, world) => {
     const one = 'DBClusterSnapshotIdentifier' in params;
-    const all = one ? [clusterSnapshotNamed(params, world)] : [...world.clusterSnapshots.values()];
-    const wanted = idOf(params, 'DBClusterIdentifier');
+    const all = one ? [getClusterSnapshot(params, world)] : [...world.clusterSnapshots.values()];
+    const wanted = getOptionalId(params, 'DBClusterIdentifier');
     const some = all.filter(({ shape }) => wanted === undefined || shape.DBClusterIdentifier === wanted);
-    const { some: records, ...more } = page(some, params);
-    return { DBClusterSnapshots: records.map((each) => seenClusterSnapshot(world, each)), ...more };
+    const { some: records, ...more } = paginate(some, params);
+    return { DBClusterSnapshots: records.map((each) => describeClusterSnapshot(world, each)), ...more };
   },
   DeleteDBSnapshot: (params, world) => {
-    const snapshot = snapshotNamed(params, world);
-    refuseUnsettled(world, snapshot, 'InvalidDBSnapshotState');
-    world.snapshots.delete(idIn(params, 'DBSnapshotIdentifier'));
-    return { DBSnapshot: { ...seenSnapshot(world, snapshot), Status: 'deleted' } };
+    const snapshot = getSnapshot(params, world);
+    assertSnapshotSettled(world, snapshot, 'InvalidDBSnapshotState');
+    world.snapshots.delete(parseIdParam(params, 'DBSnapshotIdentifier'));
+    return { DBSnapshot: { ...describeSnapshot(world, snapshot), Status: 'deleted' } };
   },
   DeleteDBClusterSnapshot: (params, world) => {
-    const snapshot = clusterSnapshotNamed(params, world);
-    refuseUnsettled(world, snapshot, 'InvalidDBClusterSnapshotStateFault');
-    world.clusterSnapshots.delete(idIn(params, 'DBClusterSnapshotIdentifier'));
-    return { DBClusterSnapshot: { ...seenClusterSnapshot(world, snapshot), Status: 'deleted' } };
+    const snapshot = getClusterSnapshot(params, world);
+    assertSnapshotSettled(world, snapshot, 'InvalidDBClusterSnapshotStateFault');
+    world.clusterSnapshots.delete(parseIdParam(params, 'DBClusterSnapshotIdentifier'));
+    return { DBClusterSnapshot: { ...describeClusterSnapshot(world, snapshot), Status: 'deleted' } };
   },
   ListTagsForResource: (params, world) => {
-    const name = text(params, 'ResourceName');
-    const id = idIn(params, 'ResourceName');
+    const name = requireParam(params, 'ResourceName');
+    const id = parseIdParam(params, 'ResourceName');
     const one = name.includes(':cluster-snapshot:') ? world.clusterSnapshots.get(id) : world.snapshots.get(id);
     if (one === undefined) throw new Refusal('DBSnapshotNotFound', `${name} not found.`, 404);
     return { TagList: one.shape.TagList ?? [] };
   },
   DescribeAccountAttributes: (_, world) => {
-    const quota = (name: string, used: number) => ({ AccountQuotaName: name, Used: used, Max: world.quota });
+    const buildQuota = (name: string, used: number) => ({ AccountQuotaName: name, Used: used, Max: world.quota });
     return {
       AccountQuotas: [
-        quota('ManualSnapshots', world.snapshots.size),
-        quota('ManualClusterSnapshots', world.clusterSnapshots.size),
+        buildQuota('ManualSnapshots', world.snapshots.size),
+        buildQuota('ManualClusterSnapshots', world.clusterSnapshots.size),
       ],
     };
   },
 };
 
-function ofInstance(world: World, id: string, { shape: source }: Instance, params: Params): DBSnapshot {
+function buildInstanceSnapshot(world: RdsState, id: string, { shape: source }: Instance, params: Params): DBSnapshot {
   const { DBInstanceIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
-    ...named(world, id),
+    ...buildSnapshotNames(world, id),
     DBInstanceIdentifier,
     Engine,
     EngineVersion,
@@ -103,14 +119,19 @@ function ofInstance(world: World, id: string, { shape: source }: Instance, param
     Encrypted: StorageEncrypted,
     KmsKeyId,
     SnapshotCreateTime: world.now(),
-    TagList: tagsIn(params),
+    TagList: parseTags(params),
   };
 }
 
-function ofCluster(world: World, id: string, { shape: source }: Cluster, params: Params): DBClusterSnapshot {
+function buildClusterSnapshot(
+  world: RdsState,
+  id: string,
+  { shape: source }: Cluster,
+  params: Params,
+): DBClusterSnapshot {
   const { DBClusterIdentifier, Engine, EngineVersion, AllocatedStorage, StorageEncrypted, KmsKeyId } = source;
   return {
-    ...namedOfCluster(world, id),
+    ...buildClusterSnapshotNames(world, id),
     DBClusterIdentifier,
     Engine,
     EngineVersion,
@@ -119,55 +140,58 @@ function ofCluster(world: World, id: string, { shape: source }: Cluster, params:
     StorageEncrypted,
     KmsKeyId,
     SnapshotCreateTime: world.now(),
-    TagList: tagsIn(params),
+    TagList: parseTags(params),
   };
 }
 
-export const named = (world: World, id: string) => ({
+export const buildSnapshotNames = (world: RdsState, id: string) => ({
   DBSnapshotIdentifier: id,
-  DBSnapshotArn: arn(world, 'snapshot', id),
+  DBSnapshotArn: buildArn(world, 'snapshot', id),
 });
-export const namedOfCluster = (world: World, id: string) => ({
+export const buildClusterSnapshotNames = (world: RdsState, id: string) => ({
   DBClusterSnapshotIdentifier: id,
-  DBClusterSnapshotArn: arn(world, 'cluster-snapshot', id),
+  DBClusterSnapshotArn: buildArn(world, 'cluster-snapshot', id),
 });
-export const born = (world: World, id: string) => ({ madeAt: world.now().getTime(), course: world.course(id) });
+export const startLifecycle = (world: RdsState, id: string) => ({
+  madeAt: world.now().getTime(),
+  course: world.course(id),
+});
 
-export const seenSnapshot = (world: World, snapshot: Snapshot) => {
-  const { status, percent = 0 } = statusOf(world, snapshot);
+export const describeSnapshot = (world: RdsState, snapshot: Snapshot) => {
+  const { status, percent = 0 } = getStatus(world, snapshot);
   return { ...snapshot.shape, Status: status, PercentProgress: percent };
 };
-export const seenClusterSnapshot = (world: World, snapshot: ClusterSnapshot) => {
-  const { status, percent = 0 } = statusOf(world, snapshot);
+export const describeClusterSnapshot = (world: RdsState, snapshot: ClusterSnapshot) => {
+  const { status, percent = 0 } = getStatus(world, snapshot);
   return { ...snapshot.shape, Status: status, PercentProgress: percent };
 };
 
-const idOf = (params: Params, name: string) => (name in params ? idIn(params, name) : undefined);
-export const snapshotNamed = (params: Params, world: World) =>
-  found(world.snapshots, idIn(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
-export const clusterSnapshotNamed = (params: Params, world: World) => {
-  const id = idIn(params, 'DBClusterSnapshotIdentifier');
-  return found(world.clusterSnapshots, id, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
+const getOptionalId = (params: Params, name: string) => (name in params ? parseIdParam(params, name) : undefined);
+export const getSnapshot = (params: Params, world: RdsState) =>
+  requireResource(world.snapshots, parseIdParam(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
+export const getClusterSnapshot = (params: Params, world: RdsState) => {
+  const id = parseIdParam(params, 'DBClusterSnapshotIdentifier');
+  return requireResource(world.clusterSnapshots, id, 'DBClusterSnapshotNotFoundFault', 'DBClusterSnapshot');
 };
 
-export function refuseNew(
-  world: World,
+export function assertCanCreateSnapshot(
+  world: RdsState,
   taken: ReadonlyMap<string, unknown>,
   id: string,
   exists: string,
   full: string,
 ): void {
-  refuseBadName(id, taken === world.clusterSnapshots ? 63 : 255);
+  assertValidIdentifier(id, taken === world.clusterSnapshots ? 63 : 255);
   if (taken.has(id)) throw new Refusal(exists, `Cannot create the snapshot because ${id} already exists.`);
   if (taken.size >= world.quota) throw new Refusal(full, `The limit of ${world.quota} manual snapshots is reached.`);
 }
 
-function refuseState(world: World, source: Instance | Cluster, code: string): void {
-  const { status } = statusOf(world, source);
+function assertSourceAvailable(world: RdsState, source: Instance | Cluster, code: string): void {
+  const { status } = getStatus(world, source);
   if (!TAKABLE.includes(status)) throw new Refusal(code, `The source is not in the available state (${status}).`);
 }
 
-export function refuseUnsettled(world: World, snapshot: Snapshot | ClusterSnapshot, code: string): void {
-  const { status } = statusOf(world, snapshot);
+export function assertSnapshotSettled(world: RdsState, snapshot: Snapshot | ClusterSnapshot, code: string): void {
+  const { status } = getStatus(world, snapshot);
   if (status === 'creating' || status === 'copying') throw new Refusal(code, `The snapshot is ${status}.`);
 }

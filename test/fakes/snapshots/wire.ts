@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 
 /** A value in a request or response: a string, or a list or object of values. */
 export type Value = string | readonly Value[] | { readonly [name: string]: Value };
@@ -55,12 +55,12 @@ export function decode(body: string): Params {
       else at = (at[step] ??= {}) as Record<string, unknown>;
     }
   }
-  return listed(root) as Params;
+  return restoreArrays(root) as Params;
 }
 
-function listed(value: unknown): unknown {
+function restoreArrays(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  const entries = Object.entries(value).map(([name, inner]) => [name, listed(inner)] as const);
+  const entries = Object.entries(value).map(([name, inner]) => [name, restoreArrays(inner)] as const);
   const [only] = entries;
   if (entries.length > 0 && entries.every(([name]) => /^\d+$/.test(name))) return entries.map(([, inner]) => inner);
   return entries.length === 1 && Array.isArray(only?.[1]) && only[0] in LISTED ? only[1] : Object.fromEntries(entries);
@@ -78,32 +78,32 @@ const LISTED: Readonly<Record<string, true>> = {
 };
 
 export function encode(action: string, answer: Answer): string {
-  const inner = `<${action}Result>${xml(answer)}</${action}Result>`;
+  const inner = `<${action}Result>${encodeFields(answer)}</${action}Result>`;
   const about = '<ResponseMetadata><RequestId>fake</RequestId></ResponseMetadata>';
   return `<${action}Response xmlns="http://rds.amazonaws.com/doc/2014-10-31/">${inner}${about}</${action}Response>`;
 }
 
 const encodeRefusal = ({ code, message, status }: Refusal): string =>
   `<ErrorResponse xmlns="http://rds.amazonaws.com/doc/2014-10-31/"><Error><Type>${status < 500 ? 'Sender' : 'Receiver'}` +
-  `</Type><Code>${code}</Code><Message>${escaped(message)}</Message></Error><RequestId>fake</RequestId></ErrorResponse>`;
+  `</Type><Code>${code}</Code><Message>${escapeXml(message)}</Message></Error><RequestId>fake</RequestId></ErrorResponse>`;
 
-const xml = (fields: object): string =>
+const encodeFields = (fields: object): string =>
   Object.entries(fields)
     .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `<${name}>${element(name, value)}</${name}>`)
+    .map(([name, value]) => `<${name}>${encodeElement(name, value)}</${name}>`)
     .join('');
 
-function element(name: string, value: unknown): string {
+function encodeElement(name: string, value: unknown): string {
   if (Array.isArray(value)) {
     const item = ITEMS[name];
     if (item === undefined) throw new Error(`the fake knows no list ${name}`);
-    return value.map((each) => `<${item}>${element(item, each)}</${item}>`).join('');
+    return value.map((each) => `<${item}>${encodeElement(item, each)}</${item}>`).join('');
   }
   if (value instanceof Date) return value.toISOString();
-  return typeof value === 'object' && value !== null ? xml(value) : escaped(String(value));
+  return typeof value === 'object' && value !== null ? encodeFields(value) : escapeXml(String(value));
 }
 
-const escaped = (text: string): string =>
+const escapeXml = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
 
 /** Handles one API call. Rejects with `AnswerLost` to drop the response. */
@@ -121,10 +121,10 @@ async function respond(call: Call, body: string): Promise<{ status: number; text
 }
 
 /** Serves the calls over HTTP on loopback. */
-export const served = (call: Call) =>
+export const serveQueryProtocol = (call: Call) =>
   serve(async (request, response) => {
     try {
-      const { status, text } = await respond(call, await bodyOf(request));
+      const { status, text } = await respond(call, await readRequestBody(request));
       response.writeHead(status, { 'content-type': 'text/xml' }).end(text);
     } catch (error) {
       if (!(error instanceof AnswerLost)) throw error;
@@ -133,7 +133,7 @@ export const served = (call: Call) =>
   });
 
 /** An SDK request handler that skips the network. The SDK's serialization, retries and error mapping still run. */
-export const requestHandler = (call: Call) => ({
+export const createRequestHandler = (call: Call) => ({
   handle: async ({ body }: { body: string }) => {
     try {
       const { status, text } = await respond(call, body);

@@ -2,22 +2,22 @@ import type { DBCluster, DBClusterSnapshot, DBInstance, DBSnapshot } from '@aws-
 import { type Answer, type Params, Refusal } from './wire.ts';
 
 /** Maps a resource's age in seconds to its status. `percent` is a snapshot's progress. */
-export type Course = (seconds: number) => { readonly status: string; readonly percent?: number };
+export type Lifecycle = (seconds: number) => { readonly status: string; readonly percent?: number };
 
-interface Living<Shape> {
+interface Resource<Shape> {
   /** All fields but its status. */
   readonly shape: Shape;
   readonly madeAt: number;
-  course: Course;
+  course: Lifecycle;
 }
 
-export type Snapshot = Living<DBSnapshot>;
-export type ClusterSnapshot = Living<DBClusterSnapshot>;
-export type Instance = Living<DBInstance>;
-export type Cluster = Living<DBCluster>;
+export type Snapshot = Resource<DBSnapshot>;
+export type ClusterSnapshot = Resource<DBClusterSnapshot>;
+export type Instance = Resource<DBInstance>;
+export type Cluster = Resource<DBCluster>;
 
 /** The mutable state of the fake RDS for one account and Region. Identifiers are in lower case. */
-export interface World {
+export interface RdsState {
   readonly now: () => Date;
   readonly account: string;
   readonly region: string;
@@ -38,73 +38,77 @@ export interface World {
   /** ARNs of snapshots, and the accounts they are shared with. */
   readonly shared: Map<string, ReadonlySet<string>>;
   /** Other accounts and Regions, from which this one may copy. */
-  readonly elsewhere: World[];
+  readonly elsewhere: RdsState[];
   /** Chooses the lifecycle of each new snapshot. Default: available after 120 s. */
-  course: (id: string) => Course;
+  course: (id: string) => Lifecycle;
 }
 
-export type Handler = (params: Params, world: World) => Answer;
+export type Handler = (params: Params, world: RdsState) => Answer;
 export type Handlers = Readonly<Record<string, Handler>>;
 
 /** A lifecycle that progresses linearly, and is available after `seconds`. */
-export const availableAfter =
-  (seconds: number): Course =>
+export const becomeAvailableAfter =
+  (seconds: number): Lifecycle =>
   (passed) =>
     passed >= seconds
       ? { status: 'available', percent: 100 }
       : { status: 'creating', percent: Math.floor((100 * passed) / seconds) };
 
 /** A lifecycle whose status never changes. */
-export const always =
-  (status: string, percent = 0): Course =>
+export const holdStatus =
+  (status: string, percent = 0): Lifecycle =>
   () => ({ status, percent });
 
 /** A lifecycle that has `status` for `seconds`, and then follows `then`. */
-export const until =
-  (seconds: number, status: string, then: Course): Course =>
+export const holdStatusThen =
+  (seconds: number, status: string, then: Lifecycle): Lifecycle =>
   (passed) =>
     passed < seconds ? { status, percent: 0 } : then(passed - seconds);
 
-export const statusOf = (world: World, { madeAt, course }: Pick<Snapshot, 'madeAt' | 'course'>) =>
+export const getStatus = (world: RdsState, { madeAt, course }: Pick<Snapshot, 'madeAt' | 'course'>) =>
   course((world.now().getTime() - madeAt) / 1000);
 
-export const text = (params: Params, name: string): string => {
+export const requireParam = (params: Params, name: string): string => {
   const value = params[name];
   if (typeof value === 'string' && value !== '') return value;
   throw new Refusal('MissingParameter', `The request must contain the parameter ${name}.`);
 };
 
 /** Reads an identifier in lower case. The parameter may also be an ARN, which ends in the identifier. */
-export const idIn = (params: Params, name: string): string => text(params, name).toLowerCase().split(':').at(-1) ?? '';
+export const parseIdParam = (params: Params, name: string): string =>
+  requireParam(params, name).toLowerCase().split(':').at(-1) ?? '';
 
-export const arn = ({ region, account }: World, kind: string, id: string): string =>
+export const buildArn = ({ region, account }: RdsState, kind: string, id: string): string =>
   `arn:aws:rds:${region}:${account}:${kind}:${id}`;
 
-export const tagsIn = (params: Params): { Key: string; Value: string }[] =>
+export const parseTags = (params: Params): { Key: string; Value: string }[] =>
   ((params['Tags'] ?? []) as unknown as { Key: string; Value?: string }[]).map(({ Key, Value = '' }) => ({
     Key,
     Value,
   }));
 
-export function found<T>(map: ReadonlyMap<string, T>, id: string, code: string, what: string): T {
+export function requireResource<T>(map: ReadonlyMap<string, T>, id: string, code: string, what: string): T {
   const one = map.get(id);
   if (one !== undefined) return one;
   throw new Refusal(code, `${what} ${id} not found.`, 404);
 }
 
 /** RDS's naming rule: a letter, then letters, digits and single hyphens, with no hyphen at the end. */
-export function refuseBadName(id: string, longest = 255): void {
+export function assertValidIdentifier(id: string, longest = 255): void {
   if (/^[a-z](?:-?[a-z0-9])*$/.test(id) && id.length <= longest) return;
   throw new Refusal('InvalidParameterValue', `The parameter ${id} is not a valid identifier.`);
 }
 
-export function refuseDisabledKey(world: World, key: string | undefined): void {
+export function assertKeyEnabled(world: RdsState, key: string | undefined): void {
   if (key === undefined || !world.disabledKeys.has(key)) return;
   throw new Refusal('KMSKeyNotAccessibleFault', `The KMS key ${key} is disabled.`);
 }
 
 /** Returns one page, of 100 records by default. The marker is the index of the next record. */
-export function page<T>(all: readonly T[], params: Params): { readonly some: readonly T[]; readonly Marker?: string } {
+export function paginate<T>(
+  all: readonly T[],
+  params: Params,
+): { readonly some: readonly T[]; readonly Marker?: string } {
   const from = Number(params['Marker'] ?? 0);
   const most = Number(params['MaxRecords'] ?? 100);
   const some = all.slice(from, from + most);

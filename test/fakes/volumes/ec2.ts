@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import type { EC2ClientConfig } from '@aws-sdk/client-ec2';
-import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
+import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import { decode, type Params, Refusal, type Value } from '../snapshots/wire.ts';
 
 interface FakeVolume {
@@ -11,7 +11,7 @@ interface FakeVolume {
 }
 
 /** A snapshot's status in one `DescribeSnapshots` response. */
-interface Look {
+interface SnapshotStatus {
   readonly status: string;
   readonly progress?: string;
   readonly statusMessage?: string;
@@ -21,11 +21,11 @@ export interface FakeSnapshot {
   readonly volume: string;
   readonly tags: Readonly<Record<string, string>>;
   /** The statuses for the next polls, in order. The last one repeats. */
-  readonly course: Look[];
+  readonly course: SnapshotStatus[];
 }
 
 /** Fakes EC2's volume and snapshot API for one Region. */
-export function fakeEc2() {
+export function createFakeEc2() {
   const volumes = new Map<string, FakeVolume>();
   const snapshots = new Map<string, FakeSnapshot>();
   const log: string[] = [];
@@ -38,7 +38,7 @@ export function fakeEc2() {
     /** The volume from which every instance boots. */
     boot: 'vol-00000000',
     /** The statuses that new snapshots report, one per poll. */
-    course: [{ status: 'completed', progress: '100%' }] as readonly Look[],
+    course: [{ status: 'completed', progress: '100%' }] as readonly SnapshotStatus[],
     /** The code with which a call is refused; undefined if it is not. */
     refuse: (_action: string, _params: Params): string | undefined => undefined,
   };
@@ -53,7 +53,7 @@ export function fakeEc2() {
   };
   const calls: Readonly<Record<string, (params: Params) => object>> = {
     DescribeVolumes: ({ VolumeId = [] }) => ({
-      volumeSet: (VolumeId as string[]).map((id) => volumeShape(id, volumes)),
+      volumeSet: (VolumeId as string[]).map((id) => describeVolume(id, volumes)),
     }),
     DescribeInstances: ({ InstanceId = [] }) => {
       const [instanceId = ''] = InstanceId as string[];
@@ -85,14 +85,14 @@ export function fakeEc2() {
           Value.includes(Name === 'snapshot-id' ? id : (tags[Name.replace('tag:', '')] ?? '')),
         );
       const found = [...snapshots].filter(([id, snapshot]) => isWanted(id, snapshot));
-      return { snapshotSet: found.map(([snapshotId, snapshot]) => ({ snapshotId, ...lookAt(snapshot) })) };
+      return { snapshotSet: found.map(([snapshotId, snapshot]) => ({ snapshotId, ...pollSnapshot(snapshot) })) };
     },
     DeleteSnapshot: ({ SnapshotId }) => {
       if (!snapshots.delete(SnapshotId as string)) throw new Refusal('InvalidSnapshot.NotFound', 'It does not exist.');
       return { return: 'true' };
     },
   };
-  const answer = (body: string): { readonly status: number; readonly text: string } => {
+  const handleRequest = (body: string): { readonly status: number; readonly text: string } => {
     const { Action, Version: _, ...params } = decode(body);
     const action = Action as string;
     log.push(action);
@@ -101,10 +101,10 @@ export function fakeEc2() {
       if (code !== undefined) throw new Refusal(code, `the fake says ${code}`, code === 'InternalError' ? 500 : 400);
       const call = calls[action];
       if (call === undefined) throw new Refusal('InvalidAction', `the fake has no ${action}`);
-      return { status: 200, text: `<${action}Response>${xml(call(params))}</${action}Response>` };
+      return { status: 200, text: `<${action}Response>${encodeXml(call(params))}</${action}Response>` };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      const inner = xml({ Code: error.code, Message: error.message });
+      const inner = encodeXml({ Code: error.code, Message: error.message });
       return { status: error.status, text: `<Response><Errors><Error>${inner}</Error></Errors></Response>` };
     }
   };
@@ -114,7 +114,7 @@ export function fakeEc2() {
       credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
       requestHandler: {
         handle: async ({ body }: { readonly body: string }) => {
-          const { status, text } = answer(body);
+          const { status, text } = handleRequest(body);
           const headers = { 'content-type': 'text/xml' };
           return { response: { statusCode: status, headers, body: Readable.from([Buffer.from(text)]) } };
         },
@@ -123,13 +123,13 @@ export function fakeEc2() {
     /** Serves the fake over HTTP on loopback. */
     serve: (): Promise<Loopback> =>
       serve(async (request, response) => {
-        const { status, text } = answer(await bodyOf(request));
+        const { status, text } = handleRequest(await readRequestBody(request));
         response.writeHead(status, { 'content-type': 'text/xml' }).end(text);
       }),
   });
 }
 
-function volumeShape(volumeId: string, volumes: ReadonlyMap<string, FakeVolume>): object {
+function describeVolume(volumeId: string, volumes: ReadonlyMap<string, FakeVolume>): object {
   const volume = volumes.get(volumeId);
   if (volume === undefined) throw new Refusal('InvalidVolume.NotFound', `The volume '${volumeId}' does not exist.`);
   const { instance, device, key, type = 'gp3' } = volume;
@@ -146,16 +146,16 @@ function volumeShape(volumeId: string, volumes: ReadonlyMap<string, FakeVolume>)
   };
 }
 
-function lookAt({ volume, tags, course }: FakeSnapshot): object {
+function pollSnapshot({ volume, tags, course }: FakeSnapshot): object {
   const look = course.length > 1 ? course.shift() : course[0];
   const tagSet = Object.entries(tags).map(([key, value]) => ({ key, value }));
   return { volumeId: volume, tagSet, ...look };
 }
 
-const xml = (value: unknown): string => {
-  if (Array.isArray(value)) return value.map((each) => `<item>${xml(each)}</item>`).join('');
+const encodeXml = (value: unknown): string => {
+  if (Array.isArray(value)) return value.map((each) => `<item>${encodeXml(each)}</item>`).join('');
   if (typeof value !== 'object' || value === null) return String(value);
   return Object.entries(value)
-    .map(([name, inner]) => `<${name}>${xml(inner)}</${name}>`)
+    .map(([name, inner]) => `<${name}>${encodeXml(inner)}</${name}>`)
     .join('');
 };

@@ -4,8 +4,8 @@ import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
 import { NodeBackupJson, toNodeBackupJson } from '../../../src/features/backup/json.ts';
 import { UnknownNode } from '../../../src/features/shared/config.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { chainCli } from '../../support/chain/cli.ts';
-import { stepsFor, worldOnAws } from '../../support/cli/on-aws.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
+import { createExecutionSteps, startAwsFixture } from '../../support/cli/on-aws.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
@@ -13,7 +13,7 @@ const request = { slot: Slot.parse('first'), reason: 'manual' } as const;
 
 describe('backUpNode', () => {
   test('exports a chain once for each slot, and reports its progress', async () => {
-    await using chain = await chainCli(12);
+    await using chain = await startChainCli(12);
     const events: ProgressEvent[] = [];
     const ctx = await loadTestContext({ cwd: chain.cwd, events });
 
@@ -31,9 +31,9 @@ describe('backUpNode', () => {
   });
 
   test('runs the workflow on AWS for a deployed node, and returns its set', async () => {
-    await using aws = await worldOnAws();
+    await using aws = await startAwsFixture();
     aws.fake.onStart = async (execution) => {
-      const steps = stepsFor(aws.world, execution);
+      const steps = createExecutionSteps(aws.world, execution);
       const claimSlot = await steps.claim(execution.arn);
       execution.enter('Seal the set');
       await steps.capture(claimSlot.fence);

@@ -9,8 +9,8 @@ import type { Context } from '../../../src/features/shared/context.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { plainDump } from '../../support/sets/canton-dumps.ts';
-import { CANTON_ROLES, recordedFacts } from '../../support/sets/canton-facts.ts';
+import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
+import { CANTON_ROLES, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 /** No server listens at these addresses: an import must not connect. */
 const CONFIG = `network: acme
@@ -44,7 +44,7 @@ const writeDumps = (set: 'a' | 'b') =>
   Promise.all(
     CANTON_ROLES.map(async (component) => {
       const file = `${component}.sql`;
-      await writeFile(join(cwd, file), addTableHeaders(plainDump(recordedFacts(set)[component])));
+      await writeFile(join(cwd, file), addTableHeaders(renderPlainDump(loadRecordedFacts(set)[component])));
       return { component, file };
     }),
   );

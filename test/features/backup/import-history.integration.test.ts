@@ -4,15 +4,15 @@ import { expect, test } from '@jest/globals';
 import { ImportedHistoryJson, toImportedHistoryJson } from '../../../src/features/backup/import/history-json.ts';
 import { HistoryExists, importHistory } from '../../../src/features/backup/import/import-history.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { chainCli } from '../../support/chain/cli.ts';
-import { branch } from '../../support/chain/toy-network.ts';
-import { toyChain } from '../../support/chain/writer.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
 test('importHistory seals the canonical files, warns about the others, and imports only once', async () => {
-  await using chain = await chainCli(8);
-  const { blocks, hashes } = await toyChain(branch(8, 1));
+  await using chain = await startChainCli(8);
+  const { blocks, hashes } = await buildToyChain(buildBranch(8, 1));
   const toBlock = (block: number) => ({
     block,
     hash: hashes[block],

@@ -7,7 +7,7 @@ import {
   toChainScheduleJson,
   toChainSchedulesJson,
 } from '../../../src/features/backup/chain/schedules-json.ts';
-import { chainCli } from '../../support/chain/cli.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
@@ -15,7 +15,7 @@ const node = 'consortium';
 const at = '2026-11-01T07:00:00.000Z';
 
 test('a chain has the schedule of the config until someone changes it, and a change names its actor', async () => {
-  await using chain = await chainCli(1);
+  await using chain = await startChainCli(1);
   const ctx = await loadTestContext({ cwd: chain.cwd, clock: { now: () => new Date(at) } });
   const initial = await listChainSchedules(ctx);
   expect(initial.nodes).toMatchObject([{ node, enabled: true, version: 0, at: null, by: null }]);

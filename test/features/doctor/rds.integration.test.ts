@@ -3,8 +3,8 @@ import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { createRdsCheck } from '../../../src/features/doctor/rds.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
 
 const text = `
 network: acme
@@ -22,7 +22,7 @@ nodes:
 let rds: FakeRds;
 
 beforeEach(() => {
-  rds = fakeRds({ now: () => new Date(0) });
+  rds = createFakeRds({ now: () => new Date(0) });
   rds.addInstance('ledger-1');
   rds.addCluster('mediator-1');
   rds.addInstance('sequencer-1');
@@ -53,7 +53,7 @@ test('sources that are well are told with engine and state', async () => {
 test('a replica, a wrong kind, a bad state and what is missing each fail, and the others are looked at all the same', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
   rds.world.clusters.delete('mediator-1');
-  rds.addInstance('sequencer-1', {}, always('inaccessible-encryption-credentials'));
+  rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));
   const findings = await found();
   expect(findings).toEqual([
     expect.stringMatching(/^fail SourceUnusable: .*read replica of primary/),
@@ -62,7 +62,7 @@ test('a replica, a wrong kind, a bad state and what is missing each fail, and th
   ]);
   rds.addInstance('sequencer-1', { DBClusterIdentifier: 'mediator-1' });
   expect((await found())[2]).toMatch(/^fail .*cluster mediator-1/);
-  rds.addInstance('sequencer-1', {}, always('dreaming'));
+  rds.addInstance('sequencer-1', {}, holdStatus('dreaming'));
   expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
 });
 

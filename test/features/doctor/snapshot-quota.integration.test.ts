@@ -3,7 +3,7 @@ import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { createSnapshotQuotaCheck } from '../../../src/features/doctor/snapshot-quota.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 
 const config = (components: string, more = '') =>
   parseConfig(
@@ -19,7 +19,7 @@ ${more}`,
 
 async function found(...given: Parameters<typeof config>) {
   const context = { config: config(...given) } as unknown as CheckContext;
-  const client = fakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
+  const client = createFakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
   return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
 }
 
@@ -43,7 +43,7 @@ test('nothing is asked without a database in RDS', async () => {
 
 test('a quota of zero fails the first run', async () => {
   const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
-  const rds = fakeRds({ now: () => new Date(0) });
+  const rds = createFakeRds({ now: () => new Date(0) });
   rds.world.quota = 0;
   const check = createSnapshotQuotaCheck(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
   expect(await check.run(context)).toMatchObject([

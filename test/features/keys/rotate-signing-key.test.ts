@@ -7,7 +7,7 @@ import { getNextKeyFileName, rotateSigningKey } from '../../../src/features/keys
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const CONFIG = `network: toy-net
 vault: { folder: ./vault }
@@ -21,7 +21,7 @@ const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-signing-key-'));
 afterAll(() => rm(cwd, { recursive: true }));
 
 test('after a rotation each of the two public keys makes the other trusted, and a repeat changes nothing', async () => {
-  const current = newKeys();
+  const current = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), current.privateKey, { mode: 0o600 });
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   const ctx = await loadTestContext({ cwd });

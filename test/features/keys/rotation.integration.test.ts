@@ -8,15 +8,15 @@ import {
 } from '../../../src/features/keys/json.ts';
 import { readRotationStatus } from '../../../src/features/keys/status.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { worldOnAws } from '../../support/cli/on-aws.ts';
+import { startAwsFixture } from '../../support/cli/on-aws.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { backupToy } from '../../support/sets/toy-sets.ts';
+import { runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const key = `1220${'5a'.repeat(32)}`;
 
 test('a key that cannot be read from here blocks the revocation, at the beginning and later', async () => {
-  await using deployment = await worldOnAws();
+  await using deployment = await startAwsFixture();
   const ctx = await loadTestContext({ cwd: deployment.cwd });
   const before = await readRotationStatus(ctx, {});
   expect(before).toEqual({ node: 'toy-1', check: undefined });
@@ -24,7 +24,7 @@ test('a key that cannot be read from here blocks the revocation, at the beginnin
 
   const begun = await beginRotation(ctx, {
     key,
-    runBackup: async ({ slot, reason }) => void (await backupToy(deployment.world, slot, { reason })),
+    runBackup: async ({ slot, reason }) => void (await runToyBackup(deployment.world, slot, { reason })),
   });
 
   expect(begun).toMatchObject({ key, check: { set: { value: { seq: 1, reason: 'pre-revoke' } } } });
@@ -36,7 +36,7 @@ test('a key that cannot be read from here blocks the revocation, at the beginnin
 });
 
 test('a failed backup warns against revoking the old key', async () => {
-  await using deployment = await worldOnAws();
+  await using deployment = await startAwsFixture();
   const events: ProgressEvent[] = [];
   const ctx = await loadTestContext({ cwd: deployment.cwd, events });
   const failure = new Error('the database is down');

@@ -6,7 +6,7 @@ import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import { listLocalMembers, recheckMissingDisks } from '../../../src/features/members/local-delivery.ts';
 import type { OpenRegistry } from '../../../src/features/members/registry.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 let home: string;
 beforeEach(async () => {
@@ -16,7 +16,7 @@ beforeEach(async () => {
 afterEach(() => rm(home, { recursive: true }));
 
 async function registered(config: object = {}): Promise<OpenRegistry> {
-  const { registry } = deliveryWorld();
+  const { registry } = createDeliveryFixture();
   await updateMember(registry, 'bank-a', {
     what: 'register',
     destination: { kind: 'folder', path: join(home, 'share') },

@@ -7,9 +7,9 @@ import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply-json
 import type { ProgressEvent, VaultContext } from '../../../src/features/shared/context.ts';
 import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
 import { openNetworkCli } from '../../support/chain/network-cli.ts';
-import { toyClient } from '../../support/chain/toy-client.ts';
-import { branch } from '../../support/chain/toy-network.ts';
-import { toyChain } from '../../support/chain/writer.ts';
+import { installToyClient } from '../../support/chain/toy-client.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { deployNetwork } from '../../support/restore/deployed-rds.ts';
@@ -87,12 +87,12 @@ describe('a plan for RDS', () => {
 test('a chain’s plan needs a folder, cannot be undone, and is previewed without creating the folder', async () => {
   await using network = await openNetworkCli();
   const { cwd } = network;
-  const blocks = await toyChain([{}, ...branch(5, 1)]);
+  const blocks = await buildToyChain([{}, ...buildBranch(5, 1)]);
   await network.start([blocks, blocks]);
   await network.run(1, 'backup');
   await network.run(2, 'restore', 'plan', '--out', planFile);
   await writeFile(join(cwd, 'genesis.json'), '{"config":{}}');
-  const chain = { datadir: 'node', genesis: 'genesis.json', binary: (await toyClient(cwd)).binary };
+  const chain = { datadir: 'node', genesis: 'genesis.json', binary: (await installToyClient(cwd)).binary };
   const ctx = await loadTestContext({ cwd });
   await expect(apply(ctx, {})).rejects.toThrow('needs a folder');
   await expect(apply(ctx, { chain, undo: true, dryRun: true })).rejects.toThrow('nothing to undo');

@@ -19,19 +19,19 @@ import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { soon } from '../../support/processes.ts';
-import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 describeWithPostgres('restore apply', () => {
-  let world: RestoreWorld;
+  let world: RestoreFixture;
   beforeAll(async () => {
-    world = await restoreWorld();
+    world = await startRestoreFixture();
   });
   afterAll(() => world.stop());
 
   const rowsIn = async (database: string): Promise<number> => {
-    const client = await connectTo(world.network.server.url(database));
+    const client = await connectPostgres(world.network.server.url(database));
     const { rows } = await client.query<{ n: string }>(
       `SELECT count(*) AS n FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema')`,
     );
@@ -39,7 +39,7 @@ describeWithPostgres('restore apply', () => {
     return Number(rows[0]?.n);
   };
   const commentOf = async (database: string): Promise<string | null> => {
-    const client = await connectTo(world.network.server.url('postgres'));
+    const client = await connectPostgres(world.network.server.url('postgres'));
     const { rows } = await client.query<{ c: string | null }>(
       `SELECT shobj_description(oid, 'pg_database') AS c FROM pg_database WHERE datname = $1`,
       [database],
@@ -130,7 +130,7 @@ describeWithPostgres('restore apply', () => {
   });
 
   const sql = async (database: string, ...commands: string[]) => {
-    const client = await connectTo(world.network.server.url(database));
+    const client = await connectPostgres(world.network.server.url(database));
     for (const command of commands) await client.query(command);
     await client.end();
   };
@@ -182,7 +182,7 @@ describeWithPostgres('restore apply', () => {
 
   /** Both databases of a new target, the property of a role that is no superuser. */
   const ownedBy = async (role: string, target: string) => {
-    const admin = await connectTo(world.network.server.url('postgres'));
+    const admin = await connectPostgres(world.network.server.url('postgres'));
     await admin.query(`CREATE ROLE ${role} LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
     const made = await world.target(target);
     for (const database of ['app', 'participant'])
@@ -223,7 +223,7 @@ describeWithPostgres('restore apply', () => {
     expect(await told('owned_app')).toEqual(before);
     expect(before).toMatchObject({ owner: 'app', datconnlimit: 17 });
     await admin.end();
-    const app = await connectTo(world.network.server.url('owned_participant', 'app'));
+    const app = await connectPostgres(world.network.server.url('owned_participant', 'app'));
     expect((await app.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 1')).rowCount).toBe(1);
     const { rows } = await app.query(`SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'participant'`);
     expect(rows).toEqual([{ tableowner: 'app' }]);
@@ -252,14 +252,14 @@ describeWithPostgres('restore apply', () => {
     await admin.query('GRANT landlord TO tenant');
     await admin.end();
     expect(await applyPlan(plan, as('tenant', options))).toHaveLength(2);
-    const landlord = await connectTo(world.network.server.url('rented_participant', 'landlord'));
+    const landlord = await connectPostgres(world.network.server.url('rented_participant', 'landlord'));
     expect((await landlord.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end')).rowCount).toBe(1);
     await landlord.end();
   });
 
   test('a server that does not let the user into the new databases is found out before anything is restored', async () => {
     const { plan, options } = await world.target('listed');
-    const admin = await connectTo(world.network.server.url('postgres'));
+    const admin = await connectPostgres(world.network.server.url('postgres'));
     const file = join(world.network.server.socketDir, 'data/pg_hba.conf');
     const rules = await readFile(file, 'utf8');
     const ruled = async (text: string) => {
@@ -272,11 +272,11 @@ describeWithPostgres('restore apply', () => {
     expect(await ruled(`host "listed_app_validator-1-1" all all reject\n${rules}`)).toBe(before + 1);
     // The server reads its rules some time after it was told to.
     const isRefused = async () =>
-      connectTo(world.network.server.url('listed_app_validator-1-1')).then(
+      connectPostgres(world.network.server.url('listed_app_validator-1-1')).then(
         () => undefined,
         ({ message }: Error) => message.includes('pg_hba.conf rejects') || undefined,
       );
-    await soon(isRefused, 'the new rule holds');
+    await pollUntilDefined(isRefused, 'the new rule holds');
     const refusal = {
       name: 'NotReadyToRestore',
       message: expect.stringContaining('the permission to connect to listed_app_validator-1-1'),
@@ -306,7 +306,7 @@ describeWithPostgres('restore apply', () => {
   test('run again finds everything done, even with the node running on it', async () => {
     const { plan, options } = await world.target('again');
     const first = await applyPlan(plan, options);
-    const client = await connectTo(world.network.server.url('again_participant'));
+    const client = await connectPostgres(world.network.server.url('again_participant'));
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
     const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
     const second = await applyPlan(plan, options);
@@ -317,7 +317,7 @@ describeWithPostgres('restore apply', () => {
 
   test('makes the databases where there are none', async () => {
     const { plan, options } = await world.target('fresh');
-    const admin = await connectTo(world.network.server.url('postgres'));
+    const admin = await connectPostgres(world.network.server.url('postgres'));
     for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
     await admin.end();
     expect((await applyPlan(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
@@ -475,7 +475,7 @@ describeWithPostgres('restore apply', () => {
 
   test('refuses databases that somebody uses, before anything is restored', async () => {
     const { plan, options } = await world.target('used');
-    const client = await connectTo(`${world.network.server.url('used_participant')}?application_name=canton`);
+    const client = await connectPostgres(`${world.network.server.url('used_participant')}?application_name=canton`);
     await expect(applyPlan(plan, options)).rejects.toMatchObject({
       name: 'TargetInUse',
       kind: 'refused',
@@ -489,9 +489,9 @@ describeWithPostgres('restore apply', () => {
 
   test('changes no name if somebody connects meanwhile', async () => {
     const { plan, options } = await world.target('late');
-    let client: Awaited<ReturnType<typeof connectTo>> | undefined;
+    let client: Awaited<ReturnType<typeof connectPostgres>> | undefined;
     const connecting = async () => {
-      client ??= await connectTo(world.network.server.url('late_app'));
+      client ??= await connectPostgres(world.network.server.url('late_app'));
     };
     let connected = Promise.resolve();
     const onStep = ({ kind }: RestoreStep) => {
@@ -528,9 +528,9 @@ describeWithPostgres('restore apply', () => {
 
   test('never touches a database that is not its own', async () => {
     const { plan, options } = await world.target('foreign');
-    const admin = await connectTo(world.network.server.url('postgres'));
+    const admin = await connectPostgres(world.network.server.url('postgres'));
     await admin.query('CREATE DATABASE "foreign_app_validator-1-1"');
-    const theirs = await connectTo(world.network.server.url('foreign_app_validator-1-1'));
+    const theirs = await connectPostgres(world.network.server.url('foreign_app_validator-1-1'));
     await theirs.query('CREATE TABLE theirs (id int)');
     await theirs.end();
     // What an attempt leaves that was killed between making it and marking it.

@@ -11,12 +11,12 @@ import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
-import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { type FakeStepFunctions, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
-import { drillWorld } from '../../support/drills/world.ts';
+import { createDrillFixture } from '../../support/drills/world.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const configOf = (drills: string) => `network: toy-net
@@ -34,7 +34,7 @@ const before = { ...process.env };
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'ledgerhold-drill-on-aws-'));
   await writeFile(join(folder, 'ledgerhold.yaml'), configOf(', drills: { every: 30 days }'));
-  fake = await fakeStepFunctions(buildStateMachineArn(aws, getDrillMachineName('toy-net')));
+  fake = await startFakeStepFunctions(buildStateMachineArn(aws, getDrillMachineName('toy-net')));
   Object.assign(process.env, {
     AWS_ENDPOINT_URL_SFN: fake.endpoint,
     AWS_ACCESS_KEY_ID: 'key',
@@ -52,7 +52,7 @@ afterEach(async () => {
 const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) => {
   const at = '2026-11-01T00:00:00.000Z';
   const steps = [{ name: 'restore the snapshots', milliseconds: 1_200_000, outcome, text: 'any' }];
-  return recordDrill(createFolderVault(join(folder, 'vault')), newKeys().signer, {
+  return recordDrill(createFolderVault(join(folder, 'vault')), generateKeys().signer, {
     format: 'ledgerhold/drill/1',
     network: 'toy-net',
     node: 'toy-1',
@@ -115,7 +115,7 @@ test('a drill that was stopped is not called a backup', async () => {
 });
 
 test('a set with snapshots is not drilled on this machine, which would call it doubtful', async () => {
-  const world = drillWorld();
+  const world = createDrillFixture();
   await world.seal('2026-11-01T00:00:00Z');
   const vault = createFolderVault(join(folder, 'vault'));
   for await (const { key } of world.vault.list(''))

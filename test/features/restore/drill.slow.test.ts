@@ -16,13 +16,13 @@ import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
 
 describeWithPostgres('a drill', () => {
-  let world: RestoreWorld;
+  let world: RestoreFixture;
   let running = 0;
   beforeAll(async () => {
-    world = await restoreWorld();
+    world = await startRestoreFixture();
   });
   afterAll(() => world.stop());
 

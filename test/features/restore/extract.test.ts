@@ -9,17 +9,17 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 let cwd = '';
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-extract-'));
   const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
-  const readings = { participant: reading('participant', 'ledger-end', 7) };
+  const readings = { participant: buildReading('participant', 'ledger-end', 7) };
   const deps = { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now: () => new Date() };
-  for (const slot of ['first', 'second']) await backupToy(deps, slot, { protocol: 'canton', components }, readings);
+  for (const slot of ['first', 'second']) await runToyBackup(deps, slot, { protocol: 'canton', components }, readings);
 });
 afterEach(() => rm(cwd, { recursive: true }));
 

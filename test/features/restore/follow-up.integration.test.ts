@@ -13,19 +13,19 @@ import { ResumedBackupsJson, resumeBackups, toResumedBackupsJson } from '../../.
 import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '../../../src/features/restore/users.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { addUser, emptyParticipant, type LedgerApiStandIn, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
+import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
 let cwd: string;
 let ctx: Context;
-let participant: LedgerApiStandIn;
+let participant: MockLedgerApi;
 
 /** Backs up the users of a participant, and plans their restore. */
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-follow-up-'));
-  participant = await startLedgerApi(emptyParticipant());
+  participant = await startLedgerApi(createEmptyParticipant());
   addUser(participant.state, 'alice', []);
   await createKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { applyPlan } from '../../../src/features/restore/apply/apply-plan.ts';
 import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { soon } from '../../support/processes.ts';
-import type { Doom } from '../../support/restore/apply-and-die.ts';
-import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import type { CrashRequest } from '../../support/restore/apply-and-die.ts';
+import { type RestoreFixture, startRestoreFixture } from '../../support/restore/world.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 /** Every point that a restore passes, and how far it is then. */
 const POINTS = [
@@ -22,9 +22,9 @@ const POINTS = [
 ] as const;
 
 describeWithPostgres('a restore that is killed', () => {
-  let world: RestoreWorld;
+  let world: RestoreFixture;
   beforeAll(async () => {
-    world = await restoreWorld();
+    world = await startRestoreFixture();
     // What is restored has been stopped: its load, and who carried it.
     await world.network.load.stop();
   });
@@ -38,7 +38,7 @@ describeWithPostgres('a restore that is killed', () => {
         component === 'identities' ? '' : options.source(component).url,
       ]),
     );
-    const doom: Doom = {
+    const doom: CrashRequest = {
       plan,
       urls,
       at,
@@ -57,7 +57,7 @@ describeWithPostgres('a restore that is killed', () => {
   }
 
   const ledgerEnd = async (database: string) => {
-    const client = await connectTo(world.network.server.url(database));
+    const client = await connectPostgres(world.network.server.url(database));
     const { rows } = await client.query<{ end: string }>(
       'SELECT ledger_end::text AS end FROM participant.lapi_parameters',
     );
@@ -94,7 +94,7 @@ function eventually<T>(work: () => Promise<T>): Promise<T> {
       if (error instanceof Error && IN_USE.includes(error.name)) return undefined;
       throw error;
     });
-  return soon(look, 'a server that knows that its client is gone', 250);
+  return pollUntilDefined(look, 'a server that knows that its client is gone', 250);
 }
 
 const IN_USE = ['TargetInUse', 'RestoreRunning', 'PostgresToolFailed'];

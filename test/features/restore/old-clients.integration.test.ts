@@ -9,7 +9,7 @@ import {
 } from '../../../src/features/restore/plan/old-clients.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 /** Asks the instance `main`, which was replaced by `new`. */
 async function clientsAt(url: string, participant = '{ rds: old, positions: { url: { env: DB } } }') {
@@ -39,9 +39,9 @@ describeWithPostgres('the clients of an old instance in RDS', () => {
   test('end a restore if they may write, and not if they only read', async () => {
     const url = server.url('postgres');
     expect(await clientsAt(url)).toMatchObject([{ instance: 'main', clients: [] }]);
-    const admin = await connectTo(`${url}?application_name=canton`);
+    const admin = await connectPostgres(`${url}?application_name=canton`);
     await admin.query(`CREATE ROLE monitor LOGIN PASSWORD '${server.password}'`);
-    const monitor = await connectTo(server.url('postgres', 'monitor'));
+    const monitor = await connectPostgres(server.url('postgres', 'monitor'));
     const both = await clientsAt(url);
     expect(both).toMatchObject([{ clients: [{ mayWrite: true }, { mayWrite: false }] }]);
     expect(() => assertNoWriters(both)).toThrow(

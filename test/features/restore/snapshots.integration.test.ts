@@ -15,8 +15,8 @@ import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
-import { snapshotCaptures } from '../../support/snapshots/sets.ts';
+import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';
 
 /** Tells positions from the facts it is given. */
 const protocol: Protocol = {
@@ -26,7 +26,7 @@ const protocol: Protocol = {
     read: (role, { heights }) => {
       const answer = heights?.[0];
       const height = answer?.status === 'rows' ? Number(answer.rows[0]?.['height']) : Number.NaN;
-      return reading(role, role === 'app' ? 'seen' : 'end', height);
+      return buildReading(role, role === 'app' ? 'seen' : 'end', height);
     },
   },
 };
@@ -75,10 +75,10 @@ let reach: LogWindow | undefined;
 
 beforeEach(async () => {
   const vault = new MemoryVault();
-  const keys = newKeys();
+  const keys = generateKeys();
   const now = () => new Date('2026-11-01T00:00:00Z');
-  const steps = toySteps({ vault, keys, protocol, now }, toyRun('2026-11-01T00:00:00Z'));
-  const captures = snapshotCaptures(vault, { ledger: 'cluster' }, now);
+  const steps = createToySteps({ vault, keys, protocol, now }, buildToyRun('2026-11-01T00:00:00Z'));
+  const captures = createSnapshotCaptures(vault, { ledger: 'cluster' }, now);
   Object.assign(steps.ports, { captures });
   await steps.claim();
   await steps.capture();

@@ -3,15 +3,15 @@ import type { KmsKeyStatus } from '../../../src/core/kms.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { createKeyWatch } from '../../../src/features/serve/key-watch.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { sealNoted } from '../../support/rotation/noted-sets.ts';
+import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
 test('serve names the sets that are lost with a KMS key, once, and tells when the key is sound again', async () => {
   const vault = new MemoryVault();
   const notices = [] as Notification[];
   const said = [] as string[];
-  await sealNoted(vault, 'toy-1', 'one', { kmsKeys: 'key-1' });
-  await sealNoted(vault, 'toy-1', 'two', { kmsKeys: 'key-1 key-2' });
-  await sealNoted(vault, 'toy-2', 'one', { kmsKeys: 'key-2' });
+  await sealSetWithNotes(vault, 'toy-1', 'one', { kmsKeys: 'key-1' });
+  await sealSetWithNotes(vault, 'toy-1', 'two', { kmsKeys: 'key-1 key-2' });
+  await sealSetWithNotes(vault, 'toy-2', 'one', { kmsKeys: 'key-2' });
   const clock = { now: () => new Date('2026-11-01T00:00:00Z') };
   const channel = { name: 'test', send: async (notice: Notification) => void notices.push(notice) };
   const alarms = createAlarmBoard({ network: 'toy-net', clock, channels: [channel], warn: () => {} });

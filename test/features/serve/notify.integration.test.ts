@@ -21,8 +21,8 @@ import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { assertEnoughSpace, DiskTooFull } from '../../../src/local/free-space.ts';
 import { createJsonStore, type ValueStore } from '../../../src/local/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
-import { bodyOf, serve } from '../../support/loopback.ts';
-import { failureOf } from '../../support/said.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
+import { captureRejection } from '../../support/said.ts';
 
 const START = '2026-11-21T04:00:00Z';
 const signal = new AbortController().signal;
@@ -90,7 +90,7 @@ describe('a notifying command', () => {
 async function receiver(...statuses: number[]) {
   const calls: { headers: NodeJS.Dict<string | string[]>; body: string }[] = [];
   const server = await serve((request, response) => {
-    void bodyOf(request).then((body) => {
+    void readRequestBody(request).then((body) => {
       calls.push({ headers: request.headers, body });
       response.statusCode = statuses[Math.min(calls.length, statuses.length) - 1] ?? 200;
       response.end();
@@ -128,14 +128,14 @@ describe('a webhook', () => {
 
     const down = await receiver(500);
     await using __ = down.server;
-    const failure = await failureOf(createWebhookChannel(down.options).send(notice, signal));
+    const failure = await captureRejection(createWebhookChannel(down.options).send(notice, signal));
     expect(failure).toBeInstanceOf(NotificationFailed);
     expect(`${failure.message} ${failure.stack}`).not.toContain('a-secret-path');
     expect(down.waits).toEqual([1, 5]);
 
     const gone = await receiver(410);
     await using ___ = gone.server;
-    const refusal = await failureOf(createWebhookChannel(gone.options).send(notice, signal));
+    const refusal = await captureRejection(createWebhookChannel(gone.options).send(notice, signal));
     expect(refusal).toBeInstanceOf(NotificationRefused);
     expect(refusal.message).toContain('it answered 410');
     expect(gone.calls).toHaveLength(1);

@@ -12,7 +12,7 @@ import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { checkReplication } from '../../../src/features/serve/replication.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { loadTestContext } from '../../support/context.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const nodeKey = generatePrivateKey();
 const key = generatePrivateKey();
@@ -21,7 +21,7 @@ test('serve tells once that a Lightning node has no replica, also if it goes on 
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replicas-'));
   const folder = join(cwd, 'bitcoin');
   await mkdir(folder);
-  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
   await writeFile(
     join(cwd, 'ledgerhold.yaml'),
     `network: acme

@@ -4,11 +4,11 @@ import { createAlarmBoard, type Notification } from '../../../src/features/serve
 import { runScheduler, runSchedulerOnce, type ServePorts } from '../../../src/features/serve/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
-import { findNewestVerifiedSet, isSealed } from '../../../src/vault/sets/newest.ts';
+import { findNewestVerifiedSet, hasSetForSlot } from '../../../src/vault/sets/newest.ts';
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { newKeys, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
 const HOUR = 3600;
 const node = (name: string, hours = 4) => ({ name, schedule: createSchedule(hours * HOUR, 'UTC') });
@@ -148,19 +148,23 @@ describe('serving', () => {
 
   test('of two servers over one vault gives one set for each slot', async () => {
     const vault = new MemoryVault();
-    const keys = newKeys();
+    const keys = generateKeys();
     const time = new FakeTime('2026-11-21T06:30Z');
     const serverNamed = (holder: string) => {
       const { ports } = server('2026-11-21T06:30Z');
       const backup: SlotSteps['backup'] = async (_, slot) => {
-        const steps = toySteps({ vault, keys, now: time.now }, toyRun(slot));
+        const steps = createToySteps({ vault, keys, now: time.now }, buildToyRun(slot));
         const { outcome, fence } = await steps.claim(holder);
         if (outcome !== 'taken') return { outcome: outcome === 'sealed' ? 'already' : 'running' };
         await time.pause(120);
         await steps.capture(fence);
         return sealed((await steps.seal(fence)).set);
       };
-      const steps = { ...ports.steps, backup, isSealed: (name: string, slot: string) => isSealed(vault, name, slot) };
+      const steps = {
+        ...ports.steps,
+        backup,
+        isSealed: (name: string, slot: string) => hasSetForSlot(vault, name, slot),
+      };
       return { ...ports, steps, clock: time, pause: time.pause };
     };
     for (const holder of ['one', 'other']) start([node('toy-1', 1)], serverNamed(holder));

@@ -6,7 +6,7 @@ import { readNodeBackupStatus } from '../../../src/features/backup/node-status.t
 import { toNodeStatusJson } from '../../../src/features/status/network/json.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 type Outcome = DrillRecord['outcome'];
 type Steps = DrillRecord['steps'];
@@ -15,7 +15,7 @@ const step = (name: string, outcome: Outcome, text: string) => ({ name, outcome,
 /** What `status` says after drills of set 1, 2 and so on, a day apart, oldest first. */
 async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?: number; restored?: boolean }[]) {
   const vault = new MemoryVault();
-  const { signer } = newKeys();
+  const { signer } = generateKeys();
   const day = (n: number) => Instant.parse(new Date(Date.UTC(2026, 10, 1 + n)).toISOString());
   for (const [n, { outcome, steps = [], set = 1, restored = true }] of drills.entries()) {
     await recordDrill(vault, signer, {

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { readChainHistory } from '../../../src/features/status/history/history.ts';
 import { HistoryJson, toHistoryJson } from '../../../src/features/status/history/json.ts';
 import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../src/features/status/history/kaleido-json.ts';
-import { historyIn } from '../../support/chain/toy-history.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { SEALED_AT, useStatusFolder } from '../../support/status-folder.ts';
@@ -11,7 +11,7 @@ const folder = useStatusFolder();
 
 test('the only chain is listed from genesis on, and a wrong name is refused', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
-  await (await historyIn(place, 5)).run('one');
+  await (await createHistoryRunner(place, 5)).run('one');
   const ctx = createTestVaultContext({ cwd: folder.resolve() }, { vault: 'vault' });
   const history = await readChainHistory(ctx);
   expect(history).toMatchObject({

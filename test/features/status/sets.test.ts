@@ -11,7 +11,7 @@ import { listVaultSets } from '../../../src/features/status/sets/list.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
@@ -37,5 +37,5 @@ test('a set has its receipts, and its signature is checked only against keys tha
   expect(details).toMatchObject({ id: 'toy-1/1', signature: undefined });
   expect([...details.receipts.keys()]).toEqual(['app', 'ledger']);
   assertMatchesSchema(SetDetailsJson, toSetDetailsJson(details));
-  expect((await readSetDetails(withKey(newKeys().publicKey), { set: 'one' })).signature).toBe('untrusted');
+  expect((await readSetDetails(withKey(generateKeys().publicKey), { set: 'one' })).signature).toBe('untrusted');
 });

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
 import { readNetworkStatus } from '../../../src/features/status/network/status.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
-import { historyIn } from '../../support/chain/toy-history.ts';
+import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { CHAIN_NODE_CONFIG, SEALED_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
@@ -33,7 +33,7 @@ test('a damaged manifest is reported, with the set before it as the last one', a
 
 test('a chain has its files and the age of its recovery point', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => SEALED_AT };
-  await (await historyIn(place, 5)).run('one');
+  await (await createHistoryRunner(place, 5)).run('one');
   const result = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
   expect(result).toMatchObject({ status: 'ON_TIME', chains: [{ files: 2, unfinished: false, rpoSeconds: 3600 }] });
   assertMatchesSchema(StatusJson, toStatusJson(result));

@@ -15,15 +15,15 @@ import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.t
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
 import { getChainFileKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
-import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
+import { buildSealedChain, createMembers, type Member } from '../../support/chain/sealed-chain.ts';
+import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext, loadTestContext } from '../../support/context.ts';
-import { valueAt } from '../../support/lies.ts';
+import { parseStoredJson } from '../../support/lies.ts';
 
 test('a record that names another compression than its file in a folder has is wrong', async () => {
-  const { vault, run } = await historyWorld(4);
+  const { vault, run } = await createHistoryFixture(4);
   await run('one');
-  const record = valueAt<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const record = parseStoredJson<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
   const key = getChainFileKey(CHAIN_NODE, record.file.name);
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   try {
@@ -43,9 +43,9 @@ test.each([
   ['other bytes', Buffer.from('hidden')],
   ['another frame', zstdCompressSync('hidden')],
 ])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
-  const world = await historyWorld(4);
+  const world = await createHistoryFixture(4);
   await world.run('one');
-  const record = valueAt<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const record = parseStoredJson<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
   const key = getChainFileKey(CHAIN_NODE, record.file.name);
   const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
   const ctx = createTestVaultContext({ cwd: tmpdir() }, {});
@@ -60,11 +60,11 @@ test.each([
 test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   const vault = new MemoryVault();
-  const all = await members(5);
+  const all = await createMembers(5);
   /** A file with two blocks of a chain that has these validators, and as much of its record as is read here. */
   async function stored(name: string, validators: readonly Member[]): Promise<ChainRecord> {
     const block = { protocol: 'qbft', validators } as const;
-    const bytes = Buffer.concat(await sealedChain([block, block]));
+    const bytes = Buffer.concat(await buildSealedChain([block, block]));
     await writeFile(join(folder, name), bytes);
     await vault.putOnce(getChainFileKey(CHAIN_NODE, name), bytes);
     const { first, last } = await verifyChainFile(join(folder, name), {

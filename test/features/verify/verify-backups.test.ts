@@ -6,7 +6,7 @@ import type { VaultContext } from '../../../src/features/shared/context.ts';
 import { toVerifyJson, VerifyJson } from '../../../src/features/verify/backups-json.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
+import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 
@@ -16,7 +16,7 @@ let chainFile: string;
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-'));
-  const world = await historyWorld(4);
+  const world = await createHistoryFixture(4);
   await world.run('one');
   const vault = createFolderVault(join(cwd, 'vault'));
   for (const [key, bytes] of world.vault.objects) await vault.putOnce(key, bytes);

@@ -6,18 +6,18 @@ import { ChainFilesJson, toChainFilesJson } from '../../../src/features/verify/c
 import { DumpsJson, toDumpsJson } from '../../../src/features/verify/dumps-json.ts';
 import { verifyChainFiles } from '../../../src/features/verify/verify-chain-files.ts';
 import { verifyDumps } from '../../../src/features/verify/verify-dumps.ts';
-import { toyChain } from '../../support/chain/writer.ts';
+import { buildToyChain } from '../../support/chain/writer.ts';
 import { createTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { plainDump } from '../../support/sets/canton-dumps.ts';
-import { appFacts, ledgerFacts, offsetText } from '../../support/sets/canton-facts.ts';
+import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
+import { buildAppFacts, buildLedgerFacts, formatStoreOffset } from '../../support/sets/canton-facts.ts';
 
 const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-files-'));
 afterAll(() => rm(cwd, { recursive: true }));
 const ctx = createTestContext({ cwd });
 
 test('chain files are sorted into one history, and a gap is a problem of the file after it', async () => {
-  const { blocks } = await toyChain(Array.from({ length: 6 }, () => ({})));
+  const { blocks } = await buildToyChain(Array.from({ length: 6 }, () => ({})));
   await writeFile(join(cwd, 'early.rlp'), Buffer.concat(blocks.slice(0, 2)));
   await writeFile(join(cwd, 'late.rlp'), Buffer.concat(blocks.slice(3)));
 
@@ -38,8 +38,8 @@ test.each([
   [223n, 'proven', []],
   [225n, 'violated', ['POSITIONS_VIOLATED']],
 ])('an app at offset %d with a participant at 224 is %s', async (offset, status, codes) => {
-  await writeFile(join(cwd, 'app'), plainDump(appFacts(['0', offsetText(offset)])));
-  await writeFile(join(cwd, 'participant'), plainDump(ledgerFacts('224')));
+  await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
+  await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
 
   const result = await verifyDumps(ctx, { files: ['app', 'participant'] });
 

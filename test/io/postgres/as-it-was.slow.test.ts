@@ -11,18 +11,18 @@ import { openDatabaseServer } from '../../../src/io/postgres/servers/database-se
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
 import {
-  aboutDatabase,
   type FeatureServer,
   LEFT_OUT_BY_NODE,
-  live,
   makeFeatures,
+  normalizeSchemaDump,
   ROLES,
-  rowsOf,
-  schemaLines,
+  readAllRows,
+  readDatabaseProperties,
+  runNodeWorkload,
 } from '../../support/postgres/features.ts';
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 const options = { environment: process.env };
@@ -34,11 +34,11 @@ describeWithPostgres('a database that has everything', () => {
   let admin: pg.Client;
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    admin = await connectTo(server.url('postgres'));
+    admin = await connectPostgres(server.url('postgres'));
     for (const role of Object.values(ROLES)) {
       await admin.query(`CREATE ROLE ${role} LOGIN PASSWORD '${server.password}'`);
     }
-    const connect = (database: string, user?: string) => connectTo(server.url(database, user));
+    const connect = (database: string, user?: string) => connectPostgres(server.url(database, user));
     there = { admin, folder: server.socketDir, version: Number.parseInt(server.version, 10), connect };
     await makeFeatures(there, 'origin', true);
     dump = await dumped('origin', '-Fc', '-Z0');
@@ -52,7 +52,8 @@ describeWithPostgres('a database that has everything', () => {
     const settings = { encoding: 'buffer', maxBuffer: 64_000_000 } as const;
     return (await run(join(server.tools, 'pg_dump'), [...args, '-d', server.url(database)], settings)).stdout;
   };
-  const schemaOf = async (database: string) => schemaLines((await dumped(database, '--schema-only')).toString());
+  const schemaOf = async (database: string) =>
+    normalizeSchemaDump((await dumped(database, '--schema-only')).toString());
 
   /** As a restore does it, by `user`, where there is no old database. */
   const restoreAs = async (user: string, database: string, of = dump, via?: string): Promise<LeftOut[]> => {
@@ -78,7 +79,7 @@ describeWithPostgres('a database that has everything', () => {
 
   /** Runs the SQL that a restore has listed, in its order, as a superuser. */
   const repair = async (database: string, leftOut: readonly LeftOut[]): Promise<void> => {
-    const client = await connectTo(server.url(database));
+    const client = await connectPostgres(server.url(database));
     for (const { make } of leftOut) await client.query(make);
     await client.end();
   };
@@ -96,18 +97,18 @@ describeWithPostgres('a database that has everything', () => {
   test('comes back as it was by a superuser, and the node goes on', async () => {
     expect(await restoreAs('postgres', 'whole')).toEqual([]);
     expect(await schemaOf('whole')).toEqual(await schemaOf('origin'));
-    expect(await aboutDatabase(there, 'whole')).toEqual(await aboutDatabase(there, 'origin'));
-    expect(await rowsOf(there, 'whole')).toEqual(await rowsOf(there, 'origin'));
-    await live(there, 'whole');
+    expect(await readDatabaseProperties(there, 'whole')).toEqual(await readDatabaseProperties(there, 'origin'));
+    expect(await readAllRows(there, 'whole')).toEqual(await readAllRows(there, 'origin'));
+    await runNodeWorkload(there, 'whole');
   });
 
   test('comes back by its ordinary owner but for what is left out by name, and the node goes on', async () => {
     const leftOut = await restoreAs(ROLES.node, 'modest');
     expect(titles(leftOut)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     expect(isMissingRequiredObject(leftOut)).toBe(false);
-    expect(await rowsOf(there, 'modest')).toEqual(await rowsOf(there, 'origin'));
+    expect(await readAllRows(there, 'modest')).toEqual(await readAllRows(there, 'origin'));
     await isOwners('modest');
-    await live(there, 'modest');
+    await runNodeWorkload(there, 'modest');
     await repair('modest', leftOut);
     await admin.query('REVOKE CREATE ON TABLESPACE fast FROM node');
     expect((await schemaOf('modest')).toSorted()).toEqual((await schemaOf('origin')).toSorted());
@@ -123,22 +124,23 @@ describeWithPostgres('a database that has everything', () => {
     const converted = await dumpAndConvert(server.tools, server.url('origin'), how);
     expect(await restoreAs('postgres', name, converted)).toEqual([]);
     expect(await schemaOf(name)).toEqual(await schemaOf('origin'));
-    expect(await rowsOf(there, name)).toEqual(await rowsOf(there, 'origin'));
-    if (hasDatabase) expect(await aboutDatabase(there, name)).toEqual(await aboutDatabase(there, 'origin'));
+    expect(await readAllRows(there, name)).toEqual(await readAllRows(there, 'origin'));
+    if (hasDatabase)
+      expect(await readDatabaseProperties(there, name)).toEqual(await readDatabaseProperties(there, 'origin'));
   });
 
   test('comes back from imported plain SQL by its ordinary owner, who leaves out the same', async () => {
     const converted = await dumpAndConvert(server.tools, server.url('origin'), '-Fp');
     const expected = LEFT_OUT_BY_NODE.filter((what) => !what.startsWith("the database's"));
     expect(titles(await restoreAs(ROLES.node, 'from_sql', converted))).toEqual(expected.toSorted());
-    expect(await rowsOf(there, 'from_sql')).toEqual(await rowsOf(there, 'origin'));
+    expect(await readAllRows(there, 'from_sql')).toEqual(await readAllRows(there, 'origin'));
   });
 
   test('is as it was after the listed SQL, with missing roles, guards of rows and rights', async () => {
     await admin.query('CREATE ROLE report');
     await admin.query('CREATE ROLE "the owner"');
     await admin.query('CREATE DATABASE guarded OWNER node');
-    const guarded = await connectTo(server.url('guarded'));
+    const guarded = await connectPostgres(server.url('guarded'));
     for (const statement of [
       'CREATE TABLE names (name text)',
       'ALTER TABLE names OWNER TO node',
@@ -190,7 +192,7 @@ describeWithPostgres('a database that has everything', () => {
     const left = await restoreAs(ROLES.node, 'behind', dump, `env "PATH=${server.tools}:/usr/bin:/bin"`);
     expect(titles(left)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
     await isOwners('behind');
-    expect(await rowsOf(there, 'behind')).toEqual(await rowsOf(there, 'origin'));
+    expect(await readAllRows(there, 'behind')).toEqual(await readAllRows(there, 'origin'));
   });
 
   test('has its settings and rights by hand too, as docs/formats/vault-v1.md says', async () => {
@@ -200,12 +202,12 @@ describeWithPostgres('a database that has everything', () => {
       'GRANT CREATE ON DATABASE plain TO auditor',
     ])
       await admin.query(statement);
-    const about = await aboutDatabase(there, 'plain');
+    const about = await readDatabaseProperties(there, 'plain');
     const file = join(server.socketDir, 'plain.dump');
     await writeFile(file, await dumped('plain', '-Fc', '-Z0'));
     await admin.query('DROP DATABASE plain');
     await run(join(server.tools, 'pg_restore'), ['--create', '--exit-on-error', '-d', server.url('postgres'), file]);
-    expect(await aboutDatabase(there, 'plain')).toEqual(about);
+    expect(await readDatabaseProperties(there, 'plain')).toEqual(about);
   });
 
   test('is noted in the receipt by what makes it, and by no value of a setting', async () => {
@@ -213,7 +215,7 @@ describeWithPostgres('a database that has everything', () => {
     await admin.query(`CREATE ROLE app LOGIN IN ROLE node`);
     await admin.query(`ALTER ROLE app SET search_path TO ledger, "odd, name"`);
     await admin.query(`ALTER ROLE app SET app.secret TO 'hunter2'`);
-    const origin = await connectTo(server.url('origin'));
+    const origin = await connectPostgres(server.url('origin'));
     await origin.query(
       `CREATE SUBSCRIPTION feed CONNECTION 'password=hunter2' PUBLICATION "All" WITH (connect = false, slot_name = NONE)`,
     );

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { readDumpRows } from '../../../src/io/postgres/dumped-rows.ts';
-import { failureOf } from '../../support/said.ts';
+import { captureRejection } from '../../support/said.ts';
 
 const environment = process.env;
 
@@ -92,7 +92,9 @@ describe('the rows of tables in a dump', () => {
       yield archive.subarray(0, archive.length / 2);
       throw new Error('the file was changed');
     };
-    expect(await failureOf(rowsOf(source(), ['common_node_id']))).toMatchObject({ message: 'the file was changed' });
+    expect(await captureRejection(rowsOf(source(), ['common_node_id']))).toMatchObject({
+      message: 'the file was changed',
+    });
   });
 
   test('name their database in a dump of a whole server', async () => {
@@ -128,11 +130,11 @@ describe('the rows of tables in a dump', () => {
     ['that is none', 'hello', 'NotADump'],
     ['with a damaged archive', `PGDMP\x01\x0e\0\x04\x08\x01${'\0'.repeat(10)}`, 'DumpDamaged'],
   ])('are refused from a dump %s', async (what, bytes, name) => {
-    expect(await failureOf(rowsOf(await file(what, bytes)))).toMatchObject({ name });
+    expect(await captureRejection(rowsOf(await file(what, bytes)))).toMatchObject({ name });
   });
 
   test('are refused from a folder without a dump', async () => {
-    expect(await failureOf(rowsOf(folder))).toMatchObject({ name: 'NotADump' });
-    expect(await failureOf(rowsOf(join(folder, 'nothing')))).toMatchObject({ name: 'FileUnreadable' });
+    expect(await captureRejection(rowsOf(folder))).toMatchObject({ name: 'NotADump' });
+    expect(await captureRejection(rowsOf(join(folder, 'nothing')))).toMatchObject({ name: 'FileUnreadable' });
   });
 });

@@ -8,14 +8,14 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/
 import {
   type FeatureServer,
   LEFT_OUT_BY_NODE,
-  live,
   makeFeatures,
   ROLES,
-  rowsOf,
+  readAllRows,
+  runNodeWorkload,
 } from '../../support/postgres/features.ts';
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
-import { describeWithEveryPostgres, MAJORS, programsOf } from '../../support/postgres-versions.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { describeWithEveryPostgres, getPostgresBin, MAJORS } from '../../support/postgres-versions.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const NEWEST = 18;
 /** Each server with its own tools, and with the newest: those that the product chooses, and those that it may find. */
@@ -32,8 +32,8 @@ describeWithEveryPostgres('a database', () => {
   beforeAll(async () => {
     for (const version of MAJORS) {
       const own = await startThrowawayPostgres({ major: version });
-      const admin = await connectTo(own.url('postgres'));
-      const connect = (database: string, user?: string) => connectTo(own.url(database, user));
+      const admin = await connectPostgres(own.url('postgres'));
+      const connect = (database: string, user?: string) => connectPostgres(own.url(database, user));
       const server = { own, admin, connect, version, folder: own.socketDir };
       servers.set(version, server);
       for (const role of Object.values(ROLES)) {
@@ -57,14 +57,14 @@ describeWithEveryPostgres('a database', () => {
     async (version, tools) => {
       const server = servers.get(version);
       if (server === undefined) throw new Error(`no server ${version}`);
-      const dump = await dumped({ url: server.own.url('origin'), tools: programsOf(tools) }, tools);
-      const before = await rowsOf(server, 'origin');
+      const dump = await dumped({ url: server.own.url('origin'), tools: getPostgresBin(tools) }, tools);
+      const before = await readAllRows(server, 'origin');
       for (const user of ['postgres', ROLES.node]) {
         const copy = `by_${user}_${tools}`;
         const leftOut = await restored({ url: server.own.url('postgres', user) }, copy, dump);
         expect(leftOut.toSorted()).toEqual(user === 'postgres' ? [] : LEFT_OUT_BY_NODE.toSorted());
-        expect(await rowsOf(server, copy)).toEqual(before);
-        await live(server, copy);
+        expect(await readAllRows(server, copy)).toEqual(before);
+        await runNodeWorkload(server, copy);
       }
     },
   );
@@ -77,9 +77,9 @@ describeWithEveryPostgres('a database', () => {
   ])('of PostgreSQL %i comes back from an import of pg_dump %i -F%s', async (version, tools, format) => {
     const server = servers.get(version);
     if (server === undefined) throw new Error(`no server ${version}`);
-    const dump = await dumpAndConvert(programsOf(tools), server.own.url('origin'), `-F${format} --create`);
+    const dump = await dumpAndConvert(getPostgresBin(tools), server.own.url('origin'), `-F${format} --create`);
     expect(await restored({ url: server.own.url('postgres') }, `imported_${format}`, [dump])).toEqual([]);
-    expect(await rowsOf(server, `imported_${format}`)).toEqual(await rowsOf(server, 'origin'));
+    expect(await readAllRows(server, `imported_${format}`)).toEqual(await readAllRows(server, 'origin'));
   });
 
   test.each(MAJORS)(
@@ -116,7 +116,7 @@ describeWithEveryPostgres('a database', () => {
       ['origin', 'true'],
       ['closed', 'false'],
     ] as const) {
-      const dump = await dumped({ url: origin.url(database), tools: programsOf(14) }, 14);
+      const dump = await dumped({ url: origin.url(database), tools: getPostgresBin(14) }, 14);
       for (const user of ['postgres', ROLES.node]) {
         const copy = `${database}_by_${user}`;
         await restored({ url: target.url('postgres', user) }, copy, dump);
@@ -129,7 +129,7 @@ describeWithEveryPostgres('a database', () => {
   test('is told apart from half of one where pg_restore works through psql', async () => {
     const own = servers.get(15)?.own;
     if (own === undefined) throw new Error('no server 15');
-    const whole = Buffer.concat(await dumped({ url: own.url('origin'), tools: programsOf(NEWEST) }, NEWEST));
+    const whole = Buffer.concat(await dumped({ url: own.url('origin'), tools: getPostgresBin(NEWEST) }, NEWEST));
     const half = [whole.subarray(0, whole.length - 20_000)];
     await expect(restored({ url: own.url('postgres') }, 'half', half)).rejects.toMatchObject({
       name: 'PostgresToolFailed',
@@ -174,7 +174,7 @@ async function* pieces(dump: readonly Buffer[]) {
 }
 
 async function answers(url: string, sql: string): Promise<string[]> {
-  const client = await connectTo(url);
+  const client = await connectPostgres(url);
   try {
     const result = await client.query({ text: sql, rowMode: 'array' });
     return [result].flat().flatMap(({ rows }) => rows.map((row) => String(row)));

@@ -3,22 +3,22 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { CUSTOM_DUMP } from '../../../src/io/postgres/dumps/dump.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { cut } from '../../support/bytes.ts';
+import { splitIntoChunks } from '../../support/bytes.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { asked } from '../../support/sets/volume-databases.ts';
+import { queryValue } from '../../support/sets/volume-databases.ts';
 
 describeWithPostgres('a dump of the schema public alone', () => {
   test('comes back, although every new database has this schema', async () => {
     const server = await startThrowawayPostgres();
     try {
-      await asked(server.url('postgres'), 'CREATE TABLE box AS SELECT 7 AS value');
-      await asked(server.url('postgres'), 'CREATE DATABASE restored');
+      await queryValue(server.url('postgres'), 'CREATE TABLE box AS SELECT 7 AS value');
+      await queryValue(server.url('postgres'), 'CREATE DATABASE restored');
       const dump = execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '--schema=public', server.url('postgres')]);
       const source = { url: server.url('postgres') };
       const options = { environment: process.env };
-      expect(await restoreDump(source, 'restored', CUSTOM_DUMP, cut(dump, 1000), options)).toEqual([]);
-      expect(await asked(server.url('restored'), 'SELECT value::text FROM box')).toBe('7');
+      expect(await restoreDump(source, 'restored', CUSTOM_DUMP, splitIntoChunks(dump, 1000), options)).toEqual([]);
+      expect(await queryValue(server.url('restored'), 'SELECT value::text FROM box')).toBe('7');
     } finally {
       await server.stop();
     }

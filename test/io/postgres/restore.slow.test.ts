@@ -9,7 +9,7 @@ import { type DatabaseServer, openDatabaseServer } from '../../../src/io/postgre
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 const options = { environment: process.env };
@@ -24,7 +24,7 @@ describeWithPostgres('a database restored from its dump', () => {
     databases = await openDatabaseServer({ url: server.url('gone') }, options);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await databases.create('origin', 'none');
-    const client = await connectTo(server.url('origin'));
+    const client = await connectPostgres(server.url('origin'));
     await client.query('CREATE ROLE stranger');
     await client.query('CREATE TABLE thing (id int PRIMARY KEY, name text)');
     await client.query(`INSERT INTO thing SELECT i, repeat('x', 1000) FROM generate_series(1, 2000) i`);
@@ -64,7 +64,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await restoreDump(source(), name, content, pieces(from), { ...options, onBytes: (n) => (read = n) });
     expect(read).toBe(from.length);
     expect(await things(name)).toEqual([{ schema: 'public', status: 'rows', rows: [{ id: '2000' }] }]);
-    const client = await connectTo(server.url(name));
+    const client = await connectPostgres(server.url(name));
     expect((await client.query(`SELECT tableowner FROM pg_tables WHERE tablename = 'thing'`)).rows).toEqual([
       // Plain SQL names nobody: all of it is the database's owner's.
       { tableowner: content === 'pg_dump-custom' ? 'stranger' : 'postgres' },
@@ -77,12 +77,12 @@ describeWithPostgres('a database restored from its dump', () => {
     ['pg_dump-plain', ['-Fp', '--no-owner']],
   ])('belongs to the role that was named (%s)', async (content, args) => {
     const name = `given-${content}`;
-    const client = await connectTo(server.url('origin'));
+    const client = await connectPostgres(server.url('origin'));
     await client.query(`CREATE DATABASE "${name}" OWNER stranger`);
     await client.end();
     const from = pieces(await dumped('origin', ...args));
     await restoreDump(source(), name, content, from, options);
-    const restored = await connectTo(server.url(name));
+    const restored = await connectPostgres(server.url(name));
     expect((await restored.query(`SELECT tableowner FROM pg_tables WHERE tablename = 'thing'`)).rows).toEqual([
       { tableowner: 'stranger' },
     ]);
@@ -133,7 +133,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await behind.create('behind', 'origin');
     await restoreDump(via, 'behind', 'pg_dump-custom', pieces(dump), options);
     expect(await queryDatabaseFacts(via, 'behind', [largest], options)).toEqual({ thing: await things('behind') });
-    const client = await connectTo(server.url('origin'));
+    const client = await connectPostgres(server.url('origin'));
     await client.query(`ALTER DATABASE origin SET ledgerhold.test TO 'it''s "kept"'`);
     await client.query('GRANT CREATE ON DATABASE origin TO stranger');
     await client.end();
@@ -149,7 +149,7 @@ describeWithPostgres('a database restored from its dump', () => {
   });
 
   test('lets its owner in, whatever kept him out of the old one', async () => {
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     for (const name of ['fenced', 'fresh']) await databases.create(name, 'origin');
     for (const command of [
       `CREATE ROLE tenant LOGIN PASSWORD '${server.password}'`,
@@ -163,7 +163,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.query(command);
     await databases.copyProperties('fenced', 'fresh');
     expect(await databases.listLostSettings('fenced', 'fresh')).toEqual([]);
-    const tenant = await connectTo(server.url('fresh', 'tenant'));
+    const tenant = await connectPostgres(server.url('fresh', 'tenant'));
     expect((await tenant.query('SHOW work_mem')).rows).toEqual([{ work_mem: '5MB' }]);
     await tenant.query('CREATE SCHEMA works');
     await tenant.end();
@@ -172,7 +172,7 @@ describeWithPostgres('a database restored from its dump', () => {
 
   test('can be dropped though it is a template', async () => {
     await databases.create('template', 'origin');
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     await admin.query('ALTER DATABASE template IS_TEMPLATE true');
     await admin.end();
     await databases.drop('template');
@@ -181,7 +181,7 @@ describeWithPostgres('a database restored from its dump', () => {
 
   test('is replaced by its owner alone, and it is said what lets another do it', async () => {
     await databases.create('foreign', 'origin');
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE guest LOGIN PASSWORD '${server.password}'`);
     const guest = await openDatabaseServer({ url: server.url('gone', 'guest') }, options);
     const allowed = async () => (await guest.queryOwnership('foreign'))?.allow;
@@ -193,7 +193,7 @@ describeWithPostgres('a database restored from its dump', () => {
   });
 
   test('has a server that tells an ordinary user too how much room it has', async () => {
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     await admin.query(`CREATE ROLE lodger LOGIN PASSWORD '${server.password}'`);
     const lodger = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options);
     expect(await lodger.queryFreeSpace()).toBeGreaterThan(0);
@@ -243,7 +243,7 @@ describeWithPostgres('a database restored from its dump', () => {
 
     test('show who uses a database, and who only reads it', async () => {
       expect(await databases.listClients('origin')).toEqual([]);
-      const admin = await connectTo(`${server.url('origin')}?application_name=canton`);
+      const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       for (const role of ['monitor', 'owner_of_none']) {
         await admin.query(`CREATE ROLE ${role} LOGIN PASSWORD '${server.password}'`);
       }
@@ -251,7 +251,7 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.query('GRANT INSERT (id) ON to_write TO owner_of_none');
       await admin.query('BEGIN; INSERT INTO to_write VALUES (1)');
       const others = [];
-      for (const role of ['monitor', 'owner_of_none']) others.push(await connectTo(server.url('origin', role)));
+      for (const role of ['monitor', 'owner_of_none']) others.push(await connectPostgres(server.url('origin', role)));
       const since = String.raw`since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`;
       const seen = (text: string) => expect.stringMatching(new RegExp(`^${text}\\)$`));
       const nameless = String.raw`a program without a name \(user`;
@@ -270,7 +270,7 @@ describeWithPostgres('a database restored from its dump', () => {
     });
 
     test('show who uses a database, to a user without privileges too', async () => {
-      const admin = await connectTo(`${server.url('origin')}?application_name=canton`);
+      const admin = await connectPostgres(`${server.url('origin')}?application_name=canton`);
       await admin.query(`CREATE ROLE nobody LOGIN PASSWORD '${server.password}'`);
       const unprivileged = await openDatabaseServer({ url: server.url('gone', 'nobody') }, options);
       const text = 'a program that only a superuser may see (user postgres)';

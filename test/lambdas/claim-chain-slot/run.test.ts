@@ -6,7 +6,7 @@ import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { historyWorld } from '../../support/chain/toy-history.ts';
+import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 
 const OFF: ChainSettings = { enabled: false, timesADay: 4 };
 const ON: ChainSettings = { enabled: true, timesADay: 4 };
@@ -16,7 +16,7 @@ function startIn(vault: Vault, tick: ChainTick, slot: string, reason: 'schedule'
   const asked = ChainRunRequest.parse({ network: 'acme', node: 'consortium', protocol: 'ethereum', slot, reason });
   return run(
     { run: asked, holder: `start ${slot}` },
-    { vault, clock: { now: () => new Date(slot) }, holderGone: () => false, tick },
+    { vault, clock: { now: () => new Date(slot) }, isHolderGone: () => false, tick },
   );
 }
 
@@ -73,7 +73,7 @@ describe('a chain that is started every hour', () => {
   });
 
   test('goes on each hour behind a run that took as many files as one may, unless one is under way', async () => {
-    const it = await historyWorld(FILES_PER_RUN + 3, { blocksPerFile: 1 });
+    const it = await createHistoryFixture(FILES_PER_RUN + 3, { blocksPerFile: 1 });
     await it.run('2026-11-24T06:00:00Z');
     const start = (slot: string) => startIn(it.vault, { ...ON, timeZone: 'UTC' }, slot, 'schedule');
     expect(await start('2026-11-24T07:00:00Z')).toMatchObject({

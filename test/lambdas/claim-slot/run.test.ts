@@ -3,16 +3,16 @@ import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
 import type { RunRequest } from '../../../src/core/sets/run.ts';
 import { readLatestLease } from '../../../src/vault/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { toyRun } from '../../support/sets/toy-sets.ts';
+import { buildToyRun } from '../../support/sets/toy-sets.ts';
 
 const SLOT = '2026-11-01T04:00:00Z';
 const machine = 'arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-toy-net_Backup';
 const ports = (vault: MemoryVault) => ({
   vault,
   clock: { now: () => new Date('2026-11-01T04:00:05Z') },
-  holderGone: () => false,
+  isHolderGone: () => false,
 });
-const asked = (slot: string): RunRequest => ({ ...toyRun(SLOT), slot });
+const asked = (slot: string): RunRequest => ({ ...buildToyRun(SLOT), slot });
 
 describe('a scheduled run', () => {
   test('started five times at once, in whatever form the time comes, is one run; the others end as running', async () => {

@@ -6,13 +6,21 @@ import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
 import { findSet } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { always, until } from '../../fakes/snapshots/world.ts';
+import { holdStatus, holdStatusThen } from '../../fakes/snapshots/world.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
-import { FIRST, KEY, ordersIn, referencesOf, SECOND, told, twoAccounts } from '../../support/snapshots/copies.ts';
+import {
+  createTwoAccounts,
+  FIRST,
+  KEY,
+  listCopyOrders,
+  listSnapshotReferences,
+  readCopyRecords,
+  SECOND,
+} from '../../support/snapshots/copies.ts';
 
-let world: ReturnType<typeof twoAccounts>;
+let world: ReturnType<typeof createTwoAccounts>;
 beforeEach(async () => {
-  world = twoAccounts();
+  world = createTwoAccounts();
   await world.seal('one');
 });
 
@@ -41,17 +49,17 @@ describe('the copies of a set’s snapshots', () => {
     expect(world.shared()).toEqual([SECOND, SECOND]);
     world.pass(60);
     expect(await world.look()).toMatchObject({ done: false, going: 2, waitSeconds: 15 });
-    expect(await told(world.second, 'one')).toEqual({ app: undefined, ledger: undefined });
+    expect(await readCopyRecords(world.second, 'one')).toEqual({ app: undefined, ledger: undefined });
     world.pass(60);
     expect(await world.look()).toEqual({ done: true, waitSeconds: 0, copied: 2, going: 0, waiting: 0 });
     expect(world.shared()).toEqual([]);
-    for (const { order, reference, artifact } of await ordersIn(world.vault)) {
+    for (const { order, reference, artifact } of await listCopyOrders(world.vault)) {
       const copy = world
         .copies()
         .find(({ shape }) => tagsOf({ shape } as never)['ledgerhold:copy-of'] === reference.arn);
       expect(copy?.shape.KmsKeyId).toBe(world.key);
       expect(tagsOf(copy)).toMatchObject({ ...reference.tags, 'ledgerhold:set': 'toy-1/1', ...order.tags });
-      expect((await told(world.second, 'one'))[reference.component]).toMatchObject({
+      expect((await readCopyRecords(world.second, 'one'))[reference.component]).toMatchObject({
         reference: artifact.sha256,
         id: order.id,
         copyOf: reference.arn,
@@ -106,7 +114,7 @@ describe('the copies of a set’s snapshots', () => {
     ]);
     expect(findings[0]?.text).toContain(SECOND);
     const [app = '', ledger = ''] = [...second.objects.keys()].filter((key) => key.includes('/copies/'));
-    const own = (await told(second, 'one'))['app'];
+    const own = (await readCopyRecords(second, 'one'))['app'];
     const ofAnother = toCanonicalBytes({ ...own, reference: 'f'.repeat(64) });
     for (const other of [second.objects.get(ledger) ?? Buffer.of(), ofAnother]) {
       second.objects.set(app, other);
@@ -122,7 +130,7 @@ describe('the copies of a set’s snapshots', () => {
     expect(calls).toBeGreaterThan(10);
     for (const fault of ['answer lost', { code: 'Throttling' }, { code: 'InternalFailure', status: 500 }] as const) {
       for (let at = 0; at < calls; at++) {
-        world = twoAccounts();
+        world = createTwoAccounts();
         await world.seal('one');
         let n = 0;
         const strike = () => (n++ === at ? fault : undefined);
@@ -131,7 +139,7 @@ describe('the copies of a set’s snapshots', () => {
         await untilDone();
         expect(world.copies()).toHaveLength(2);
         expect(world.shared()).toEqual([]);
-        expect(await told(world.second, 'one')).toMatchObject({
+        expect(await readCopyRecords(world.second, 'one')).toMatchObject({
           app: { kind: 'instance' },
           ledger: { kind: 'cluster' },
         });
@@ -148,11 +156,11 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('in another Region of one account are shared with nobody', async () => {
-    world = twoAccounts({ account: FIRST });
+    world = createTwoAccounts({ account: FIRST });
     await world.seal('one');
     await untilDone();
     expect(called(world.here, /^Modify/)).toEqual([]);
-    expect((await told(world.second, 'one'))['app']?.arn).toContain(`:eu-west-1:${FIRST}:`);
+    expect((await readCopyRecords(world.second, 'one'))['app']?.arn).toContain(`:eu-west-1:${FIRST}:`);
   });
 });
 
@@ -201,7 +209,8 @@ describe('what is waited for', () => {
 });
 
 test('a copy that RDS has not begun yet is waited for, and stays shared', async () => {
-  world.there.world.course = () => until(60, 'pending', until(120, 'copying', always('available')));
+  world.there.world.course = () =>
+    holdStatusThen(60, 'pending', holdStatusThen(120, 'copying', holdStatus('available')));
   await untilDone();
   expect(await listMissingCopies(world.vault, world.second, 100)).toEqual([]);
 });
@@ -214,29 +223,31 @@ describe('what will not heal', () => {
       message: expect.stringMatching(message),
       remedy: expect.stringMatching(remedy),
     });
-    expect((await told(world.second, 'one'))['ledger']).toBeDefined();
-    expect((await told(world.second, 'one'))['app']).toBeUndefined();
+    expect((await readCopyRecords(world.second, 'one'))['ledger']).toBeDefined();
+    expect((await readCopyRecords(world.second, 'one'))['app']).toBeUndefined();
     expect(world.failures).toContainEqual({ node: 'toy-1', seq: 1, component: 'app' });
     expect(world.shared()).toEqual([]);
   }
   const app = async () => {
-    const [found] = (await ordersIn(world.vault)).filter(({ reference }) => reference.component === 'app');
+    const [found] = (await listCopyOrders(world.vault)).filter(({ reference }) => reference.component === 'app');
     if (found === undefined) throw new Error('a set has an app');
     return found;
   };
   const course = async (status: string) => {
     const { order } = await app();
     world.there.world.course = (id) =>
-      id === order.id ? until(30, 'creating', always(status)) : until(120, 'creating', always('available'));
+      id === order.id
+        ? holdStatusThen(30, 'creating', holdStatus(status))
+        : holdStatusThen(120, 'creating', holdStatus('available'));
   };
 
   test('is a copy that failed; deleted by its account, it is made again', async () => {
     await course('failed');
     await fails(/copy second-toy-net-\w+ .*failed/, /delete a failed copy/);
-    world.there.world.course = () => always('available');
+    world.there.world.course = () => holdStatus('available');
     world.there.world.snapshots.delete((await app()).order.id);
     await untilDone();
-    expect((await told(world.second, 'one'))['app']).toBeDefined();
+    expect((await readCopyRecords(world.second, 'one'))['app']).toBeDefined();
   });
 
   test('is a status that nobody knows', async () => {
@@ -258,7 +269,7 @@ describe('what will not heal', () => {
     await expect(untilDone()).rejects.toMatchObject({
       message: expect.stringContaining('has another snapshot with the name'),
     });
-    expect((await told(world.second, 'one'))['app']).toBeUndefined();
+    expect((await readCopyRecords(world.second, 'one'))['app']).toBeUndefined();
   });
 
   test.each(['DBInstanceIdentifier', 'SourceDBSnapshotIdentifier'] as const)(
@@ -304,7 +315,7 @@ describe('what will not heal', () => {
   });
 
   test('is a snapshot that is not encrypted', async () => {
-    world = twoAccounts();
+    world = createTwoAccounts();
     await world.seal('one', null);
     await expect(untilDone()).rejects.toMatchObject({ message: expect.stringContaining('is not encrypted') });
     expect(called(world.there, /^Copy/)).toEqual([]);
@@ -328,7 +339,7 @@ describe('what will not heal', () => {
   });
 
   test('is a copy that is not there after 4 h; what stands still for 45 min is told before', async () => {
-    world.there.world.course = () => always('creating', 40);
+    world.there.world.course = () => holdStatus('creating', 40);
     for (const minutes of [0, 44, 2]) {
       await world.look();
       world.pass(minutes * 60);
@@ -344,7 +355,7 @@ describe('what will not heal', () => {
   });
 
   test('is a set that was sealed 16 h ago and is still without its copies, though they are on their way', async () => {
-    world.there.world.course = () => until(3 * 3600, 'creating', always('available'));
+    world.there.world.course = () => holdStatusThen(3 * 3600, 'creating', holdStatus('available'));
     world.pass(16 * 3600);
     expect(await world.look(0)).toMatchObject({ done: true, going: 2 });
     world.pass(3600);
@@ -354,6 +365,6 @@ describe('what will not heal', () => {
   test('is not an RDS that does not answer: that is for the workflow to ask again', async () => {
     world.here.onCall(() => ({ code: 'Throttling' }));
     await expect(world.look()).rejects.toMatchObject({ name: 'RdsUnavailable' });
-    expect((await referencesOf(world.vault))[0]?.kmsKey).toBe(KEY);
+    expect((await listSnapshotReferences(world.vault))[0]?.kmsKey).toBe(KEY);
   });
 });

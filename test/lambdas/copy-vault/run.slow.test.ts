@@ -11,9 +11,9 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER, type S3Request } from '../../fakes/aws/s3-memory.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const day = (n: number): Date => new Date(Date.UTC(2026, 10, n));
 
 let s3: FaultyS3;
@@ -47,7 +47,7 @@ function world() {
 }
 
 const backUp = async (vault: Vault, ...days: number[]) => {
-  for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, toSlot(day(n)));
+  for (const n of days) await runToyBackup({ vault, keys, now: () => day(n) }, toSlot(day(n)));
 };
 
 const proof = (vault: Vault) =>
@@ -135,7 +135,7 @@ describe('a turn of the copy', () => {
   test('never mixes two histories', async () => {
     const { vault, second, turn } = world();
     await backUp(vault, 1);
-    await backupToy({ vault: second, keys: newKeys(), now: () => day(1) }, toSlot(day(1)));
+    await runToyBackup({ vault: second, keys: generateKeys(), now: () => day(1) }, toSlot(day(1)));
     const before = under('second');
     await expect(turn()).rejects.toMatchObject({ name: 'CopiesDiffer' });
     expect(under('second')).toEqual(before);

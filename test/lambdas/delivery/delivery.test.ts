@@ -8,14 +8,14 @@ import { type Member, MemberId } from '../../../src/core/members/members.ts';
 import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../../src/core/members/pages.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { deployedDelivery } from '../../support/members/delivery-turns.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeployedDelivery } from '../../support/members/delivery-turns.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 describe('a look at the members of a deployed network', () => {
   test('lists who lacks something and is not at work, and nobody else', async () => {
-    const { history, join, register, act, look, turn, busy } = deployedDelivery();
+    const { history, join, register, act, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole', 'lacking', 'busy', 'off');
     await turn('whole');
@@ -29,7 +29,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('lists who lacks nothing once its destination was not looked at for a week', async () => {
-    const { history, join, look, turn, later } = deployedDelivery();
+    const { history, join, look, turn, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('whole');
     await turn('whole');
@@ -42,7 +42,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('lists who was at work and has ended since, if it lacks anything still', async () => {
-    const { history, join, look, turn, busy } = deployedDelivery();
+    const { history, join, look, turn, busy } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('served', 'passed-over', 'at-work');
     for (const member of ['served', 'passed-over', 'at-work']) busy.add(member);
@@ -55,7 +55,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('counts whom a machine delivers to, and lists them never, also if they were at work', async () => {
-    const { history, join, look, gauges, busy, elsewhere, later } = deployedDelivery();
+    const { history, join, look, gauges, busy, elsewhere, later } = createDeployedDelivery();
     await join('folder', 'moved', 'lacking');
     await history.seal(bytes('a'));
     later(7200);
@@ -70,7 +70,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('tells how many are badly off, damaged registrations among them', async () => {
-    const { history, join, look, turn, gauges, storeOf, later, vault } = deployedDelivery();
+    const { history, join, look, turn, gauges, storeOf, later, vault } = createDeployedDelivery();
     await join('fine', 'refusing', 'lagging', 'edited');
     later(60);
     await history.seal(bytes('a'));
@@ -90,7 +90,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('measures by name who is late, and nobody else', async () => {
-    const { history, join, act, look, turn, gauges, later } = deployedDelivery();
+    const { history, join, act, look, turn, gauges, later } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('bcd'));
     await join('whole', 'part', 'off', 'new');
     for (const member of ['whole', 'part']) await turn(member);
@@ -111,7 +111,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('reads the newest receipt of a member alone, and the members side by side', async () => {
-    const { vault, history, join, look, turn } = deployedDelivery();
+    const { vault, history, join, look, turn } = createDeployedDelivery();
     const members = Array.from({ length: 8 }, (_, n) => `bank-${n}`);
     await join(...members);
     for (let n = 0; n < 4; n++) {
@@ -140,7 +140,7 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('keeps nobody waiting for a member whose receipts are damaged, and counts it with those to be looked at', async () => {
-    const { history, join, look, turn, gauges, vault } = deployedDelivery();
+    const { history, join, look, turn, gauges, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('damaged', 'lacking');
     await turn('damaged');
@@ -193,7 +193,7 @@ describe('a look at the members of a deployed network', () => {
 
 describe('reading back on AWS', () => {
   test('is a turn of its own where nothing else is lacking, once a day, of members that let us', async () => {
-    const { history, join, joinReadable, look, turn, later, storeOf } = deployedDelivery();
+    const { history, join, joinReadable, look, turn, later, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await join('closed');
     await joinReadable('open');
@@ -211,7 +211,7 @@ describe('reading back on AWS', () => {
   });
 
   test('suspends who has another byte, and is counted among those that an alarm is for', async () => {
-    const { history, joinReadable, look, turn, later, storeOf, vault, gauges } = deployedDelivery();
+    const { history, joinReadable, look, turn, later, storeOf, vault, gauges } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await joinReadable('open');
     await turn('open');
@@ -223,7 +223,7 @@ describe('reading back on AWS', () => {
   });
 
   test('is learned to be granted by the check of a destination', async () => {
-    const { act, turn, vault, storeOf } = deployedDelivery();
+    const { act, turn, vault, storeOf } = createDeployedDelivery();
     for (const [member, grantsReads] of [
       ['open', true],
       ['closed', false],
@@ -238,7 +238,7 @@ describe('reading back on AWS', () => {
 
 describe('a turn of the delivery to one member', () => {
   test('checks a destination that was registered before anything goes there, and goes on when it is a target', async () => {
-    const { history, act, turn, held, shared, vault, storeOf } = deployedDelivery();
+    const { history, act, turn, held, shared, vault, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
     storeOf('bank-a').faults = [{ name: 'OVERWRITABLE', message: 'm', remedy: 'r' }];
@@ -258,7 +258,7 @@ describe('a turn of the delivery to one member', () => {
   });
 
   test('ends when its time is over, and says that there is more', async () => {
-    const { history, join, turn, storeOf, later } = deployedDelivery();
+    const { history, join, turn, storeOf, later } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     storeOf('bank-a').onPut = () => later(20);
@@ -268,12 +268,12 @@ describe('a turn of the delivery to one member', () => {
   });
 
   test('does nothing for a member that nobody knows', async () => {
-    const { turn } = deployedDelivery();
+    const { turn } = createDeployedDelivery();
     expect(await turn('nobody')).toMatchObject({ outcome: 'off', objects: 0 });
   });
 
   test('does nothing for a member that a machine delivers to: no check, no file, no suspension', async () => {
-    const { history, join, turn, storeOf, later, vault, elsewhere } = deployedDelivery();
+    const { history, join, turn, storeOf, later, vault, elsewhere } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('folder');
     elsewhere.add('folder');
@@ -285,7 +285,7 @@ describe('a turn of the delivery to one member', () => {
   });
 
   test('looks at a destination after a week also if it does not bring all', async () => {
-    const { history, join, turn, storeOf, later, vault } = deployedDelivery();
+    const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await join('bank-a');
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     storeOf('bank-a').faults = [{ name: 'OVERWRITABLE', message: 'm', remedy: 'r' }];
@@ -296,7 +296,7 @@ describe('a turn of the delivery to one member', () => {
   });
 
   test('looks at a destination again after a week, and suspends one that would let us overwrite', async () => {
-    const { history, join, turn, storeOf, later, vault } = deployedDelivery();
+    const { history, join, turn, storeOf, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
     await turn('bank-a');
@@ -339,7 +339,7 @@ describe('where a deployed delivery may go', () => {
   });
 
   test('is nowhere else: what was registered otherwise is suspended by its fault, and a check names it', async () => {
-    const { history, join, run, vault, registry } = deliveryWorld();
+    const { history, join, run, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const fault = { name: 'ANOTHER_OWNER', message: 'm', remedy: 'r' };
@@ -357,7 +357,7 @@ describe('where a deployed delivery may go', () => {
 
 describe('what a member does while its delivery is at work', () => {
   test('is seen by that delivery, which takes another turn; what it writes itself is no reason for one', async () => {
-    const { history, second, join, asked, turn, held, shared, storeOf } = deployedDelivery();
+    const { history, second, join, asked, turn, held, shared, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
     await join('bank-a');
@@ -377,7 +377,7 @@ describe('what a member does while its delivery is at work', () => {
   });
 
   test('is no failure of it, also where the check is of a destination that it has given up meanwhile', async () => {
-    const { history, asked, turn, storeOf, vault } = deployedDelivery();
+    const { history, asked, turn, storeOf, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     const register = (path: string) => asked('bank-a', { what: 'register', destination: { kind: 'folder', path } });
     await register('/bank-a');

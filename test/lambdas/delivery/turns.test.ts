@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { deployedDelivery } from '../../support/members/delivery-turns.ts';
+import { createDeployedDelivery } from '../../support/members/delivery-turns.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 const AWAY = { name: 'MemberUnavailable', message: 'away', remedy: 'Wait.' };
@@ -11,7 +11,7 @@ const doesNotAnswer = async () => {
 
 describe('a turn that a member does not answer', () => {
   test('says why a new destination could not be checked, until it is', async () => {
-    const { act, turn, look, vault, storeOf } = deployedDelivery();
+    const { act, turn, look, vault, storeOf } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/bank-a' } });
     storeOf('bank-a').check = doesNotAnswer;
@@ -24,7 +24,7 @@ describe('a turn that a member does not answer', () => {
   });
 
   test('degrades who does not answer its weekly check, tries again less and less often, and takes it back', async () => {
-    const { history, join, turn, look, storeOf, later, vault } = deployedDelivery();
+    const { history, join, turn, look, storeOf, later, vault } = createDeployedDelivery();
     const member = async () => (await readMember(vault, 'bank-a'))?.value;
     await history.seal(bytes('a'));
     await join('bank-a');
@@ -43,7 +43,7 @@ describe('a turn that a member does not answer', () => {
   });
 
   test('comes again with every hour to a member whose store stays away', async () => {
-    const { history, join, turn, look, storeOf, later } = deployedDelivery();
+    const { history, join, turn, look, storeOf, later } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
     storeOf('bank-a').fault = 'away';
@@ -57,7 +57,7 @@ describe('a turn that a member does not answer', () => {
   });
 
   test('tries a member that has failed at once where somebody asks for it', async () => {
-    const { history, join, turn, act, look, storeOf } = deployedDelivery();
+    const { history, join, turn, act, look, storeOf } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
     storeOf('bank-a').fault = 'away';
@@ -70,7 +70,7 @@ describe('a turn that a member does not answer', () => {
   });
 
   test('leaves a suspension its fault where the check that it wants is not answered', async () => {
-    const { register, act, turn, storeOf, vault } = deployedDelivery();
+    const { register, act, turn, storeOf, vault } = createDeployedDelivery();
     await register('bank-a');
     await act('bank-a', { what: 'suspend', fault: { name: 'X', message: 'm', remedy: 'r' } });
     storeOf('bank-a').check = doesNotAnswer;
@@ -83,7 +83,7 @@ describe('a turn that a member does not answer', () => {
   });
 
   test('takes back that a member has failed, also where it lacks nothing any more', async () => {
-    const { history, join, turn, look, act, later, vault } = deployedDelivery();
+    const { history, join, turn, look, act, later, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await join('bank-a');
     await turn('bank-a');
@@ -98,7 +98,7 @@ describe('a turn that a member does not answer', () => {
 
 describe('a turn goes on with what came while it was at work', () => {
   test('a seal while it read back, once', async () => {
-    const { history, joinReadable, turn, storeOf, held, shared } = deployedDelivery();
+    const { history, joinReadable, turn, storeOf, held, shared } = createDeployedDelivery();
     await history.seal(bytes('a'), bytes('b'));
     await joinReadable('bank-a');
     const store = storeOf('bank-a');
@@ -118,7 +118,7 @@ describe('a turn goes on with what came while it was at work', () => {
     ['on again while what it has is written down', true],
     ['and left so', false],
   ])('where it was switched off, %s', async (_, again) => {
-    const { vault, history, join, turn, act, storeOf, later, held, shared } = deployedDelivery();
+    const { vault, history, join, turn, act, storeOf, later, held, shared } = createDeployedDelivery();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     const target = (environmentBackupTarget: boolean) => act('bank-a', { what: 'set', environmentBackupTarget });
@@ -142,7 +142,7 @@ describe('a turn goes on with what came while it was at work', () => {
   });
 
   test('a check that was asked for and a chain that is wanted since, also where it does not read back', async () => {
-    const { history, second, join, turn, act, storeOf, held, shared, vault } = deployedDelivery();
+    const { history, second, join, turn, act, storeOf, held, shared, vault } = createDeployedDelivery();
     await history.seal(bytes('a'));
     await second.seal(bytes('b'));
     await join('bank-a');
@@ -161,7 +161,7 @@ describe('a turn goes on with what came while it was at work', () => {
   });
 
   test('a destination that was registered while the one before was looked at', async () => {
-    const { act, turn, storeOf, vault } = deployedDelivery();
+    const { act, turn, storeOf, vault } = createDeployedDelivery();
     const to = (path: string) => ({ what: 'register', destination: { kind: 'folder', path } }) as const;
     await act('bank-a', to('/first'));
     let looks = 0;
@@ -178,7 +178,7 @@ describe('a turn goes on with what came while it was at work', () => {
 
 describe('a turn where a chain is damaged', () => {
   async function damagedWorld() {
-    const world = deployedDelivery();
+    const world = createDeployedDelivery();
     await world.history.seal(bytes('a'));
     for (let n = 0; n < 5; n++) await world.second.seal(bytes(String(n)));
     await world.joinReadable('bank-a');

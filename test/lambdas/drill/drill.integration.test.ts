@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
-import { type DrillWorld, drillWorld, PLACE } from '../../support/drills/world.ts';
-import { emitted } from '../../support/workflows.ts';
+import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/world.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-let world: DrillWorld;
+let world: DrillFixture;
 beforeEach(async () => {
-  world = drillWorld();
+  world = createDrillFixture();
   await world.seal('2026-11-01T00:00:00Z');
 });
 
@@ -26,13 +26,16 @@ describe('a drill on AWS', () => {
     const restores = world.here.log.filter(({ action }) => action.startsWith('Restore'));
     expect(restores.map(({ params }) => params)).toEqual([
       expect.objectContaining({
-        DBSubnetGroupName: PLACE.subnetGroup,
-        VpcSecurityGroupIds: [PLACE.securityGroup],
+        DBSubnetGroupName: DRILL_SUBNET.subnetGroup,
+        VpcSecurityGroupIds: [DRILL_SUBNET.securityGroup],
         DeletionProtection: 'false',
         MultiAZ: 'false',
         PubliclyAccessible: 'false',
       }),
-      expect.objectContaining({ DBSubnetGroupName: PLACE.subnetGroup, VpcSecurityGroupIds: [PLACE.securityGroup] }),
+      expect.objectContaining({
+        DBSubnetGroupName: DRILL_SUBNET.subnetGroup,
+        VpcSecurityGroupIds: [DRILL_SUBNET.securityGroup],
+      }),
     ]);
   });
 
@@ -151,7 +154,7 @@ describe('after a failure', () => {
 
 describe('a schedule', () => {
   test('asks every day, and gets a drill when the last one is old, or did not pass', async () => {
-    const frequent = drillWorld({ everyDays: 3 });
+    const frequent = createDrillFixture({ everyDays: 3 });
     await frequent.seal('2026-11-01T00:00:00Z');
     const numbers: number[] = [];
     const days = async (count: number) => {
@@ -171,7 +174,7 @@ describe('a schedule', () => {
   });
 
   test('gets none while there is no set, and a person hears why', async () => {
-    const empty = drillWorld();
+    const empty = createDrillFixture();
     await empty.drill();
     expect(await empty.newest()).toBeUndefined();
     await expect(empty.drill('person')).rejects.toMatchObject({ name: 'NothingToDrill' });
@@ -192,7 +195,7 @@ test('a second drill of the node is refused, and the first one keeps its copies'
 });
 
 test('a drill that began before a deployment brought the opening of files goes on', async () => {
-  const definition = emitted('drill');
+  const definition = loadBuiltWorkflow('drill');
   const { States } = definition;
   const opening = 'Component by component';
   // The earlier definition: no files, and nothing about them in the record.

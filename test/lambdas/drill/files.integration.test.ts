@@ -2,15 +2,15 @@ import { describe, expect, test } from '@jest/globals';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import { findDecidingStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
-import { backupKms, sealWithFiles } from '../../support/drills/files.ts';
-import { type DrillWorld, drillWorld } from '../../support/drills/world.ts';
+import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
+import { createDrillFixture, type DrillFixture } from '../../support/drills/world.ts';
 import { healthy, whole } from '../../support/sets/toy-sets.ts';
 
 const ledger = { ...healthy.ledger, identity: 'toy' } as Reading;
 
 /** A node whose identities are a file in the vault, and its databases too if `dumps`. */
 async function worldWith({ dumps = false, opens = true, identities = whole.identities, minutes = 0 } = {}) {
-  const kms = backupKms();
+  const kms = createBackupKmsMock();
   /** Each piece takes so many minutes. */
   const decrypt: ByteFilter = async function* (source) {
     for await (const bytes of kms.decrypt(source)) {
@@ -18,23 +18,23 @@ async function worldWith({ dumps = false, opens = true, identities = whole.ident
       yield bytes;
     }
   };
-  const world: DrillWorld = drillWorld(opens ? { decrypt } : {});
+  const world: DrillFixture = createDrillFixture(opens ? { decrypt } : {});
   await sealWithFiles(world, { identities, ...(dumps && { app: healthy.app, ledger }) }, kms.encryption);
   return { ...world, kms: kms.state };
 }
 
-const fileOf = async ({ vault }: DrillWorld, component: string) => {
+const fileOf = async ({ vault }: DrillFixture, component: string) => {
   const keys = await Array.fromAsync(vault.list('sets/toy-1/runs/'), ({ key }) => key);
   const key = keys.find((each) => each.includes(`/${component}.`));
   if (key === undefined) throw new Error(`there is no file of ${component}`);
   return { key, bytes: Buffer.from((await vault.get(key)) ?? []) };
 };
 
-const replace = ({ vault: { objects } }: DrillWorld, key: string, bytes: Buffer | undefined) =>
+const replace = ({ vault: { objects } }: DrillFixture, key: string, bytes: Buffer | undefined) =>
   bytes === undefined ? objects.delete(key) : objects.set(key, bytes);
 
 /** The step of a component's files in the newest record. */
-const stepOf = async (world: DrillWorld, component: string) =>
+const stepOf = async (world: DrillFixture, component: string) =>
   (await world.newest())?.steps.find(({ name }) => name === `open ${component}`);
 
 describe('a drill on AWS that may decrypt', () => {
@@ -96,8 +96,8 @@ describe('a drill on AWS that may decrypt', () => {
   });
 
   test('names the fault, and not what it could not open either', async () => {
-    const kms = backupKms();
-    const world = drillWorld({ decrypt: kms.decrypt });
+    const kms = createBackupKmsMock();
+    const world = createDrillFixture({ decrypt: kms.decrypt });
     await sealWithFiles(world, { ...whole, app: healthy.app }, kms.encryption);
     const step = world.steps['drillOpen'];
     if (step === undefined) throw new Error('there is no such step');

@@ -15,10 +15,10 @@ import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
-import { fakeKms } from '../../fakes/aws/kms.ts';
+import { createFakeKms } from '../../fakes/aws/kms.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
-import { newKeys, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const describeRecorded =
@@ -35,15 +35,15 @@ const ACCOUNT = '111111111111';
 describeRecorded('the bundle that opens the files of a set', () => {
   test('reads the dump of a real participant, and finds a changed byte', async () => {
     const dump = join(fixtures ?? '', 'canton/a-participant.dump');
-    await using kms = await serveAwsJson(fakeKms());
+    await using kms = await serveAwsJson(createFakeKms());
     const s3 = await startFaultyS3();
     const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
     const client = new KMSClient({ region: 'eu-central-1', endpoint: kms.origin, credentials });
     const vault = new MemoryVault();
     const now = () => new Date('2026-11-01T00:00:00Z');
     const participant = { component: ComponentName.parse('participant'), role: 'participant' };
-    const run = toyRun('2026-11-01T00:00:00Z', { protocol: 'canton', components: [participant] });
-    const steps = toySteps({ vault, keys: newKeys(), protocol: canton, now }, run);
+    const run = buildToyRun('2026-11-01T00:00:00Z', { protocol: 'canton', components: [participant] });
+    const steps = createToySteps({ vault, keys: generateKeys(), protocol: canton, now }, run);
     steps.ports.captures = {
       ...steps.ports.captures,
       finish: async (handle) => {

@@ -5,7 +5,7 @@ import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const PASSWORD = 'made-by-this-test';
 
@@ -16,7 +16,7 @@ describeWithPostgres('the Lambda in the isolated network', () => {
   beforeAll(async () => {
     server = await startThrowawayPostgres();
     const as = async (url: string, ...commands: readonly string[]) => {
-      const client = await connectTo(url);
+      const client = await connectPostgres(url);
       for (const command of commands) await client.query(command);
       await client.end();
     };

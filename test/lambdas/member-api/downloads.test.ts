@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { apiWorld, BANK_A, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const sha256 = (bytes: Uint8Array | string) => createHash('sha256').update(bytes).digest('hex');
@@ -11,7 +11,7 @@ describe('the history of a chain, to the operator', () => {
   const download = (seq: number | string, key: string) =>
     `${listing}/download?seq=${seq}&key=${encodeURIComponent(key)}`;
   const sealed = async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const history = new ToyHistory(world.vault);
     await history.seal(Buffer.from('blocks'), Buffer.from('more'));
     await history.seal(Buffer.from('newer'));
@@ -26,7 +26,7 @@ describe('the history of a chain, to the operator', () => {
     const { json } = await world.call(OPERATOR, 'GET', `${listing}?after=1`);
     expect(json).toMatchObject({ manifests: [{ seq: 2 }], next: null });
     expect((await world.call(OPERATOR, 'GET', '/nodes/another/history')).json.manifests).toHaveLength(1);
-    expect((await apiWorld().call(OPERATOR, 'GET', listing)).json).toEqual({
+    expect((await createApiFixture().call(OPERATOR, 'GET', listing)).json).toEqual({
       node: 'consortium',
       manifests: [],
       next: null,

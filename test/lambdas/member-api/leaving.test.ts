@@ -1,17 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { apiWorld, BANK_A, registryOf, SOUND } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 const put = '/members/bank-a/destination';
 const one = '/members/bank-a';
 
 describe('a member that leaves', () => {
-  const leave = (world: ReturnType<typeof apiWorld>) => world.call(BANK_A, 'DELETE', put);
+  const leave = (world: ReturnType<typeof createApiFixture>) => world.call(BANK_A, 'DELETE', put);
   const joined = async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     return world;
   };
@@ -53,28 +53,28 @@ describe('a member that leaves', () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };
-    await updateMember(registryOf(suspended), 'bank-a', { what: 'suspend', fault });
+    await updateMember(getOperatorRegistry(suspended), 'bank-a', { what: 'suspend', fault });
     for (let n = 0; n < 2; n++) expect((await leave(suspended)).json.state).toBe('left');
     expect(await suspended.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject(refused);
     const removed = await joined();
     await leave(removed);
-    await updateMember(registryOf(removed), 'bank-a', { what: 'leave' });
+    await updateMember(getOperatorRegistry(removed), 'bank-a', { what: 'leave' });
     await leave(removed);
     expect(await removed.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject(refused);
-    await updateMember(registryOf(removed), 'bank-a', { what: 'invite' });
+    await updateMember(getOperatorRegistry(removed), 'bank-a', { what: 'invite' });
     expect((await removed.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
   });
 
   test('without having registered is told so', async () => {
-    expect(await leave(apiWorld())).toMatchObject({ status: 404, json: { error: { name: 'NotRegistered' } } });
+    expect(await leave(createApiFixture())).toMatchObject({ status: 404, json: { error: { name: 'NotRegistered' } } });
   });
 });
 
 describe('a member that the operator has taken out', () => {
   const takenOut = async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember({ ...registryOf(world), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
+    await updateMember({ ...getOperatorRegistry(world), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
     return world;
   };
 
@@ -88,10 +88,13 @@ describe('a member that the operator has taken out', () => {
   test('is not shown who acted on which machine', async () => {
     const world = await takenOut();
     expect(JSON.stringify(await world.call(BANK_A, 'GET', one))).not.toContain('vault-host');
-    const suspended = apiWorld();
+    const suspended = createApiFixture();
     await suspended.call(BANK_A, 'PUT', put, BUCKET);
     const fault = { name: 'SUSPENDED', message: 'suspended by root@vault-host', remedy: 'r' };
-    await updateMember({ ...registryOf(suspended), by: 'root@vault-host' }, 'bank-a', { what: 'suspend', fault });
+    await updateMember({ ...getOperatorRegistry(suspended), by: 'root@vault-host' }, 'bank-a', {
+      what: 'suspend',
+      fault,
+    });
     for (const [method, url, body] of [
       ['GET', one],
       ['PUT', put, BUCKET],
@@ -102,6 +105,6 @@ describe('a member that the operator has taken out', () => {
 });
 
 test('a bucket that nothing can be delivered to is refused when it is registered', async () => {
-  const answer = await apiWorld().call(BANK_A, 'PUT', put, { ...BUCKET, region: 'cn-north-1' });
+  const answer = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, region: 'cn-north-1' });
   expect(answer).toMatchObject({ status: 400, json: { error: { message: expect.stringContaining('partition') } } });
 });

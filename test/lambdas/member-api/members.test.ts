@@ -1,6 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
 import { readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
-import { apiWorld, BANK_A, BANK_B, OPERATOR, registryOf, SOUND, STRANGER } from '../../support/members/api-world.ts';
+import {
+  BANK_A,
+  BANK_B,
+  createApiFixture,
+  getOperatorRegistry,
+  OPERATOR,
+  PASSED_CHECK,
+  STRANGER,
+} from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 const put = '/members/bank-a/destination';
@@ -8,7 +16,7 @@ const one = '/members/bank-a';
 
 describe('a member that registers itself', () => {
   test('names a bucket, and the account is the one that AWS attests; it gets nothing before it says so', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const { status, json } = await world.call(BANK_A, 'PUT', put, BUCKET);
     expect({ status, json }).toMatchObject({
       status: 200,
@@ -24,16 +32,16 @@ describe('a member that registers itself', () => {
   });
 
   test('says again what it has said, and nothing is registered anew', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const first = await world.call(BANK_A, 'PUT', put, BUCKET);
     expect(await world.call(BANK_A, 'PUT', put, BUCKET)).toEqual(first);
     expect((await world.call(BANK_A, 'PUT', put, { ...BUCKET, region: 'eu-west-2' })).json.n).toBe(2);
   });
 
   test('is registered anew where it asks to be filled again, so often a day as any other', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const { json } = await world.call(BANK_A, 'PUT', put, { ...BUCKET, again: false });
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     const again = () => world.call(BANK_A, 'PUT', put, { ...BUCKET, again: true });
     expect((await again()).json).toMatchObject({ n: 3, destination: json.destination, check: null, checkWanted: true });
     expect((await readMemberVersions(world.vault, 'bank-a')).map(({ value }) => value.since)).toEqual([1, 1, 3]);
@@ -42,7 +50,7 @@ describe('a member that registers itself', () => {
   });
 
   test('twice at once ends with two versions, one after the other, and one of the two buckets', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const asked = ['one', 'two'].map((bucket) => world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-${bucket}` }));
     expect((await Promise.all(asked)).map(({ status }) => status)).toEqual([200, 200]);
     const versions = await readMemberVersions(world.vault, 'bank-a');
@@ -51,7 +59,7 @@ describe('a member that registers itself', () => {
   });
 
   test('in a loop is refused for the day, and for no other member', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const statuses = [];
     for (let n = 0; n < 11; n++)
       statuses.push((await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: `a-bucket-${n}` })).status);
@@ -62,7 +70,7 @@ describe('a member that registers itself', () => {
   });
 
   test('that changes its mind all day is refused, too', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
     const statuses = [];
     for (let n = 0; n < 200; n++)
@@ -80,7 +88,7 @@ describe('a member that registers itself', () => {
     ['a Region that is none', { region: 'evil.example.com/' }],
     ['a key by its alias', { kmsKey: 'arn:aws:kms:eu-west-1:222222222222:alias/mine' }],
   ])('cannot name %s', async (_what, field) => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const { status, json } = await world.call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, name: json.error.name }).toEqual({ status: 400, name: 'RequestInvalid' });
     expect(world.vault.objects.size).toBe(0);
@@ -93,23 +101,23 @@ describe('a member that registers itself', () => {
     ['KeyElsewhere', { kmsKey: 'arn:aws:kms:eu-west-2:222222222222:key/1234abcd' }],
     ['VaultItself', { bucket: 'acme-vault' }],
   ])('is refused as %s for %j', async (name, field) => {
-    const { status, json } = await apiWorld().call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
+    const { status, json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, ...field });
     expect({ status, error: json.error }).toMatchObject({ status: 400, error: { name, remedy: expect.any(String) } });
   });
 
   test('may name its own key, and a name that only its account can have', async () => {
     const kmsKey = 'arn:aws:kms:eu-west-1:222222222222:key/1234abcd';
     const bucket = 'ledgers-222222222222-eu-west-1-an';
-    const { json } = await apiWorld().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });
+    const { json } = await createApiFixture().call(BANK_A, 'PUT', put, { ...BUCKET, bucket, kmsKey });
     expect(json.destination).toMatchObject({ bucket, kmsKey });
   });
 });
 
 describe('a member that changes its entry', () => {
   test('is a target, pauses, goes on, and chooses chains', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     const patched = async (body: object) => (await world.call(BANK_A, 'PATCH', one, body)).json;
     expect(await patched({ environmentBackupTarget: true })).toMatchObject({ state: 'active', chains: null });
     expect(await patched({ environmentBackupTarget: false })).toMatchObject({ state: 'checked', targetSince: null });
@@ -122,9 +130,9 @@ describe('a member that changes its entry', () => {
   });
 
   test('takes chain files or none, and what it says of neither stays as it is', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     expect((await world.call(BANK_A, 'PUT', put, BUCKET)).json.chainFiles).toBe(true);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     const patched = async (body: object) => (await world.call(BANK_A, 'PATCH', one, body)).json;
     const without = await patched({ environmentBackupTarget: true, chainFiles: false });
     expect(without).toMatchObject({ state: 'active', chainFiles: false });
@@ -132,7 +140,7 @@ describe('a member that changes its entry', () => {
     expect(await patched({ chains: null })).toMatchObject({ n: without.n, chainFiles: false });
     expect((await world.call(BANK_A, 'GET', one)).json).toMatchObject({ chainFiles: false });
     expect((await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).json.chainFiles).toBe(false);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     await patched({ environmentBackupTarget: true });
     world.later(60);
     const started = world.started.length;
@@ -152,26 +160,26 @@ describe('a member that changes its entry', () => {
     { environmentBackupTarget: 'yes' },
     { chains: ['..'] },
   ])('is refused for %j', async (body) => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
     expect((await world.call(BANK_A, 'PATCH', one, body)).status).toBe(400);
   });
 
   test('asks for a check, once; it is wanted until it was made', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     const before = (await world.call(BANK_A, 'GET', one)).json;
     expect(before.checkWanted).toBe(false);
     const asked = await world.call(BANK_A, 'POST', `${one}/check`);
     expect(asked).toMatchObject({ status: 202, json: { checkWanted: true, n: before.n + 1, state: 'checked' } });
     expect((await world.call(BANK_A, 'POST', `${one}/check`, {})).json.n).toBe(before.n + 1);
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     expect((await world.call(BANK_A, 'GET', one)).json.checkWanted).toBe(false);
   });
 
   test('that has registered nothing is told so', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     for (const [method, url] of [
       ['GET', one],
       ['PATCH', one],
@@ -184,28 +192,28 @@ describe('a member that changes its entry', () => {
   });
 
   test('ends a suspension that a fault has brought by registering again, and never one that the operator spoke', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
     const suspended = (name: string) => ({ what: 'suspend', fault: { name, message: 'm', remedy: 'r' } }) as const;
-    await updateMember(registryOf(world), 'bank-a', suspended('SUSPENDED'));
+    await updateMember(getOperatorRegistry(world), 'bank-a', suspended('SUSPENDED'));
     const refused = await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' });
     expect(refused).toMatchObject({ status: 409, json: { error: { name: 'SuspendedByOperator' } } });
     await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     await world.call(BANK_A, 'POST', `${one}/check`);
     expect((await world.call(BANK_A, 'GET', one)).json.state).toBe('suspended');
     // A fault that comes after it, as of a delivery under way, is no way around it.
-    await updateMember(registryOf(world), 'bank-a', suspended('OWNER_CHANGED'));
+    await updateMember(getOperatorRegistry(world), 'bank-a', suspended('OWNER_CHANGED'));
     expect(await world.call(BANK_A, 'PUT', put, { ...BUCKET, bucket: 'another-one' })).toMatchObject({ status: 409 });
     await world.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
-    await updateMember(registryOf(world), 'bank-b', suspended('OWNER_CHANGED'));
+    await updateMember(getOperatorRegistry(world), 'bank-b', suspended('OWNER_CHANGED'));
     const again = await world.call(BANK_B, 'PUT', '/members/bank-b/destination', BUCKET);
     expect(again.json).toMatchObject({ state: 'invited', fault: null });
   });
 
   test('that the operator has taken out cannot change anything, nor register again by itself', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await updateMember(registryOf(world), 'bank-a', { what: 'leave' });
+    await updateMember(getOperatorRegistry(world), 'bank-a', { what: 'leave' });
     const patched = await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     expect(patched).toMatchObject({ status: 409, json: { error: { name: 'MemberActRefused' } } });
     expect(await world.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject({
@@ -230,7 +238,7 @@ describe('whoever is not the member', () => {
   test.each(routes)(
     '%s /members/{id}%s is refused alike to another, a stranger, the operator, for nobody',
     async (method, rest) => {
-      const world = apiWorld();
+      const world = createApiFixture();
       const asked = [
         await world.call(BANK_B, method, `/members/bank-a${rest}`, BUCKET),
         await world.call(STRANGER, method, `/members/bank-a${rest}`, BUCKET),
@@ -246,12 +254,12 @@ describe('whoever is not the member', () => {
   );
 
   test.each(routes)('%s /members/{id}%s is refused to who has not signed', async (method, rest) => {
-    const { status, json } = await apiWorld().call(undefined, method, `/members/bank-a${rest}`, BUCKET);
+    const { status, json } = await createApiFixture().call(undefined, method, `/members/bank-a${rest}`, BUCKET);
     expect({ status, name: json.error.name }).toEqual({ status: 403, name: 'CallerUnknown' });
   });
 
   test('gets nowhere by a path that leads elsewhere', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const dotted = await world.call(BANK_A, 'PUT', '/members/bank-a/../bank-b/destination', BUCKET);
     expect(dotted).toMatchObject({ status: 403, json: { error: { name: 'NotYourMember' } } });
     for (const path of [
@@ -269,7 +277,7 @@ describe('whoever is not the member', () => {
 
 describe('a request', () => {
   test('that is too long, no JSON, no object, or has more than it may is refused before anything is read', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const bodies = [
       `"${'x'.repeat(9000)}"`,
       '{"bucket":',
@@ -293,14 +301,14 @@ describe('a request', () => {
   });
 
   test('of a principal with a name longer than the registry takes is written with what fits', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const arn = `arn:aws:iam::222222222222:user/${'p'.repeat(500)}/ann`;
     expect((await world.call({ ...BANK_A, arn }, 'PUT', put, BUCKET)).status).toBe(200);
     expect((await world.call(BANK_A, 'GET', one)).json.by).toBe(arn.slice(0, 300));
   });
 
   test('over a registry that was edited is answered with no word of it, which is in the log', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     world.vault.objects.set('members/bank-a/00000001.json', Buffer.from('{"secret":1}'));
     const { status, json } = await world.call(BANK_A, 'GET', one);
     expect({ status, name: json.error.name }).toEqual({ status: 500, name: 'NotAnswered' });
@@ -311,10 +319,10 @@ describe('a request', () => {
 
 describe('what a member has changed', () => {
   test('is checked and delivered at once: the deliveries are started, and by nothing that only asks', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
     await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
-    await updateMember(registryOf(world), 'bank-a', SOUND);
+    await updateMember(getOperatorRegistry(world), 'bank-a', PASSED_CHECK);
     await world.call(BANK_A, 'POST', `${one}/check`);
     await world.call(BANK_A, 'GET', one);
     await world.call(STRANGER, 'PUT', put, BUCKET);
@@ -322,7 +330,7 @@ describe('what a member has changed', () => {
   });
 
   test('starts a look of its own, also within a minute, and what changes nothing starts none', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(BANK_A, 'PUT', put, BUCKET);
     await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     expect(world.started).toEqual(['bank-a_20261101T0000', 'bank-a_20261101T0000_2']);
@@ -336,7 +344,7 @@ describe('what a member has changed', () => {
   });
 
   test('is in the registry, and answered so, also when the deliveries cannot be started', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const failing = { start: async () => Promise.reject(new Error('throttled')) };
     Object.assign(world.ports, { deliveries: failing });
     expect((await world.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);

@@ -5,14 +5,14 @@ import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { putDocument } from '../../../src/vault/documents.ts';
 import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout.ts';
 import { claimSlotLease } from '../../../src/vault/leases.ts';
-import { apiWorld, BANK_A, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
+import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
 const URL = '/nodes/consortium/backup';
 
 describe('the backup of a chain', () => {
   test('is what the configuration says, until the operator sets it; each change is a version', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const initial = (await world.call(OPERATOR, 'GET', URL)).json;
     expect(initial).toEqual({
       node: 'consortium',
@@ -37,7 +37,7 @@ describe('the backup of a chain', () => {
   });
 
   test('set twice at once ends with both changes', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await Promise.all([{ enabled: true }, { timesADay: 3 }].map((body) => world.call(OPERATOR, 'PATCH', URL, body)));
     expect((await world.call(OPERATOR, 'GET', URL)).json).toMatchObject({ enabled: true, timesADay: 3, version: 2 });
   });
@@ -50,13 +50,13 @@ describe('the backup of a chain', () => {
     ['PATCH', { timesADay: 0 }],
     ['PATCH', { enabled: true, every: 60 }],
   ])('is not set by %s of %j', async (method, body) => {
-    const world = apiWorld();
+    const world = createApiFixture();
     expect((await world.call(OPERATOR, method, URL, body)).status).toBe(400);
     expect(world.vault.objects.size).toBe(0);
   });
 
   test.each(['GET', 'PUT', 'PATCH'])('is no business of a member or a stranger: %s', async (method) => {
-    const world = apiWorld();
+    const world = createApiFixture();
     for (const [who, name] of [
       [BANK_A, 'OperatorOnly'],
       [STRANGER, 'OperatorOnly'],
@@ -69,7 +69,7 @@ describe('the backup of a chain', () => {
   });
 
   test.each(['another', '__proto__', '..%2fmembers', 'CONSORTIUM'])('there is none for %s', async (node) => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const { status, json } = await world.call(OPERATOR, 'PUT', `/nodes/${node}/backup`, {
       enabled: true,
       timesADay: 1,
@@ -79,7 +79,7 @@ describe('the backup of a chain', () => {
   });
 
   test('whose newest settings do not follow the ones before is not guessed', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     await world.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await world.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });
     const first = StoredSettings.parse(
@@ -91,11 +91,11 @@ describe('the backup of a chain', () => {
   });
 
   test('tells what its run is at: its slot, its step, and the newest file that is done', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const { vault } = world;
     const clock = { now: () => new Date() };
     const slot = Slot.parse('slot-1');
-    await claimSlotLease({ vault, clock, holderGone: () => false }, HISTORY, 'a test', {
+    await claimSlotLease({ vault, clock, isHolderGone: () => false }, HISTORY, 'a test', {
       node: NodeName.parse('consortium'),
       slot,
     });

@@ -4,17 +4,17 @@ import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, loadReadBacks, type Read } from '../../../src/vault/members/read-backs.ts';
-import { apiWorld, BANK_A, BANK_B } from '../../support/members/api-world.ts';
+import { appendReadBack, loadReadBacks, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
+import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
 
 describe('the receipts of a member', () => {
   test('come in pages from the oldest on, each as it was signed', async () => {
-    const world = apiWorld();
-    const { signer } = newKeys();
+    const world = createApiFixture();
+    const { signer } = generateKeys();
     await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
     const member = await readMember(world.vault, 'bank-a');
     if (member === undefined) throw new Error('it is registered');
@@ -47,7 +47,7 @@ describe('the receipts of a member', () => {
 });
 
 /** One turn of reading that found other bytes behind `after`. */
-const TAMPERED: Read = {
+const TAMPERED: ReadBackResult = {
   destination: 's3://x',
   at: Instant.parse('2026-11-01T00:00:00.000Z'),
   day: 20_758,
@@ -63,8 +63,8 @@ const TAMPERED: Read = {
 
 /** A registered member that lets us read. */
 async function readableWorld() {
-  const world = apiWorld();
-  const { signer } = newKeys();
+  const world = createApiFixture();
+  const { signer } = generateKeys();
   const register = () => world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   const member = async () => {
     const found = await readMember(world.vault, 'bank-a');
@@ -77,7 +77,7 @@ async function readableWorld() {
     await updateMember({ ...world.ports, by: 'a test' }, 'bank-a', { what: 'check', report });
   };
   await registered();
-  const prove = async (read: Partial<Read> = {}) => {
+  const prove = async (read: Partial<ReadBackResult> = {}) => {
     const ports = { vault: world.vault, clock: world.ports.clock, signer };
     await appendReadBack(ports, await member(), await loadReadBacks(world.vault, await member()), {
       ...TAMPERED,
@@ -145,7 +145,7 @@ describe('what was read back at a member', () => {
 
 describe('the history', () => {
   test('comes in pages by manifest, with every file’s size and digest', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const history = new ToyHistory(world.vault);
     for (let n = 0; n < 52; n++) await history.seal(Buffer.from(`file ${n}`), Buffer.from(`and ${n}`));
     const first = (await world.call(BANK_A, 'GET', '/members/bank-a/history')).json;
@@ -162,7 +162,7 @@ describe('the history', () => {
   });
 
   test('is that of a chain which the member wants, and there is', async () => {
-    const world = apiWorld();
+    const world = createApiFixture();
     const named = async (url: string) => (await world.call(BANK_A, 'GET', url)).json.error?.name;
     expect(await named('/members/bank-a/history')).toBe('NoSuchChain');
     for (const node of ['consortium', 'another'])
@@ -179,7 +179,7 @@ describe('the history', () => {
 });
 
 test('the status of a member is told also where one of the chains is damaged, without that one', async () => {
-  const world = apiWorld();
+  const world = createApiFixture();
   await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
   await new ToyHistory(world.vault).seal(Buffer.from('a'));
   await new ToyHistory(world.vault, unprovenSigner, 'second').seal(Buffer.from('b'));

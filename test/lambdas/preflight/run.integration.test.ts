@@ -5,15 +5,15 @@ import { getSnapshotSourcesByNode } from '../../../lib/sets/preflight.ts';
 import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import type { RdsAddress } from '../../../src/core/snapshots/snapshots.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
-import { toyRun } from '../../support/sets/toy-sets.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { buildToyRun } from '../../support/sets/toy-sets.ts';
 
 const DEFAULT_KEY = 'arn:aws:kms:eu-central-1:111111111111:key/default';
 
 /** An account with so many manual snapshots of instances, and databases `a`, `b`, `c` and clusters `x`. */
 async function account(used = 0, quota = 100) {
-  const rds = fakeRds({ now: () => new Date(0) });
+  const rds = createFakeRds({ now: () => new Date(0) });
   for (const id of ['db', 'a', 'b', 'c']) rds.addInstance(id);
   rds.addCluster('x');
   rds.world.quota = Number.POSITIVE_INFINITY;
@@ -24,7 +24,7 @@ async function account(used = 0, quota = 100) {
   const client = rds.client({ maxAttempts: 1 });
   const ask = (sources: readonly RdsAddress[], isDefaultKey?: (key: string) => Promise<boolean>) =>
     run(
-      { run: toyRun('slot') },
+      { run: buildToyRun('slot') },
       {
         getSources: () => sources,
         inspectSource: (kind, id) =>
@@ -100,9 +100,9 @@ describe('a database that cannot be captured', () => {
 
   test('is one that is stopped, or in a state that nobody knows', async () => {
     const { rds, ask } = await account();
-    rds.addInstance('c', {}, always('stopped'));
+    rds.addInstance('c', {}, holdStatus('stopped'));
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'SourceUnusable' });
-    rds.addInstance('c', {}, always('dreaming'));
+    rds.addInstance('c', {}, holdStatus('dreaming'));
     await expect(ask(THREE)).rejects.toMatchObject({ name: 'UnknownStatus' });
   });
 
@@ -114,7 +114,7 @@ describe('a database that cannot be captured', () => {
 
   test('is none that is busy: its capture waits for it; but what waiting does not heal is seen beneath', async () => {
     const { rds, ask } = await account();
-    rds.addInstance('c', { KmsKeyId: DEFAULT_KEY }, always('backing-up'));
+    rds.addInstance('c', { KmsKeyId: DEFAULT_KEY }, holdStatus('backing-up'));
     expect(await ask(THREE)).toEqual({ snapshots: 3 });
     await expect(ask(THREE, async (key) => key === DEFAULT_KEY)).rejects.toMatchObject({ name: 'SourceUnusable' });
   });

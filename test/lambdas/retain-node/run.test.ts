@@ -6,15 +6,15 @@ import { NodeName } from '../../../src/core/names.ts';
 import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
 import { parseStepOutput } from '../../../src/core/step.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const node = NodeName.parse('toy-1');
 const day = (n: number) => new Date(Date.UTC(2026, 10, n));
 
 async function world(...days: number[]) {
   const vault = new MemoryVault();
-  for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
+  for (const n of days) await runToyBackup({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
   const left: ManagedSnapshot[] = [];
   const ports = {
     vault,
@@ -60,12 +60,12 @@ test('the step leaves no gap between kept sets that is longer than what the ledg
 });
 
 test('sets of an earlier signing key expire if the policy names that key, and are kept otherwise', async () => {
-  const before = newKeys();
-  const now = newKeys();
+  const before = generateKeys();
+  const now = generateKeys();
   const { vault, ports } = await world();
   for (const n of [1, 2, 3]) {
     const keysThen = n === 3 ? now : before;
-    await backupToy({ vault, keys: keysThen, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
+    await runToyBackup({ vault, keys: keysThen, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
   }
   const policy = { keep: { keepLast: 1 }, timeZone: 'UTC' };
   const expired = async (more: object) =>

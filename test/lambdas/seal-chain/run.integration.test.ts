@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
 import { openExecutionsInLambda, STEP_LIMITS } from '../../../src/aws/executions.ts';
-import { historyWorld } from '../../support/chain/toy-history.ts';
+import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 
 const MACHINE = 'arn:aws:states:eu-central-1:111111111111:stateMachine:ledgerhold-acme_Deliveries';
 const access = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
@@ -27,7 +27,7 @@ async function silentServer() {
 
 test('a chain is sealed, and its run ends, though Step Functions never answers', async () => {
   await using server = await silentServer();
-  const it = await historyWorld(3);
+  const it = await createHistoryFixture(3);
   const failure = jest.fn();
   // A tenth of the waits that are deployed.
   const { connectionTimeout, socketTimeout } = STEP_LIMITS.requestHandler;

@@ -6,9 +6,9 @@ import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Http } from '../../../src/io/http.ts';
 import { noEncryption } from '../../../src/io/no-encryption.ts';
-import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
+import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { failureOf } from '../../support/said.ts';
+import { captureRejection } from '../../support/said.ts';
 
 const password = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const source = {
@@ -20,7 +20,7 @@ const source = {
 
 /** Captures a component of a node that never answers. */
 function take(component: string) {
-  const secrets = fakeSecretsManager();
+  const secrets = createFakeSecretsManager();
   secrets.mock.on(GetSecretValueCommand).resolves({ SecretString: 'any' });
   const silent: Http = (_, { signal } = {}) =>
     new Promise((_resolve, reject) => {
@@ -37,7 +37,7 @@ function take(component: string) {
     http: () => silent,
   };
   const store = () => Promise.reject(new Error('nothing is there to be stored'));
-  return failureOf(captureFetchedComponent(source, reach, store, { node: 'master', component } as CaptureOrder));
+  return captureRejection(captureFetchedComponent(source, reach, store, { node: 'master', component } as CaptureOrder));
 }
 
 afterEach(() => void jest.useRealTimers());

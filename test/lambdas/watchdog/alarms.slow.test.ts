@@ -5,45 +5,59 @@ import { Fence } from '../../../src/core/names.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
 import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
-import { always } from '../../fakes/snapshots/world.ts';
-import { type AlarmProperties, alarmIn, type Datapoint, ELSEWHERE, isOf, stateOf } from '../../support/alarms/state.ts';
-import { CREDENTIALS, watchedStack } from '../../support/alarms/watched-stack.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
+import {
+  type AlarmProperties,
+  type Datapoint,
+  evaluateAlarm,
+  matchesAlarmMetric,
+  OTHER_STACK_SCOPES,
+  parseAlarmKind,
+} from '../../support/alarms/state.ts';
+import { CREDENTIALS, createWatchedStack } from '../../support/alarms/watched-stack.ts';
 import {
   IDENTITIES,
   IDENTITIES_KEY,
   KEYS,
-  type WatchedWorld,
-  watchedWorld,
+  startWatchdogFixture,
+  type WatchdogFixture,
 } from '../../support/alarms/watched-world.ts';
-import { backupToy, healthy, reading, toyRun, toySteps, WITH_IDENTITIES } from '../../support/sets/toy-sets.ts';
+import {
+  buildReading,
+  buildToyRun,
+  createToySteps,
+  healthy,
+  runToyBackup,
+  WITH_IDENTITIES,
+} from '../../support/sets/toy-sets.ts';
 
 const NETWORK = 'ledgerhold-toy-net_';
 let alarms: ReadonlyMap<string, AlarmProperties>;
 
 beforeAll(() => {
-  const { alarms: all } = watchedStack('toy-net', { 'toy-1': ['app', 'ledger'] });
+  const { alarms: all } = createWatchedStack('toy-net', { 'toy-1': ['app', 'ledger'] });
   // What AWS counts itself is watched in test/lib/copies/second-vault.slow.test.ts and test/lib/alarms/counted.slow.test.ts.
   const seen = all.filter(({ AlarmName }) => !/(SECOND_VAULT_BEHIND|RETENTION_SILENT)$/.test(AlarmName));
   alarms = new Map(seen.map((alarm) => [alarm.AlarmName.slice(NETWORK.length), alarm]));
 });
 
-let world: WatchedWorld;
+let world: WatchdogFixture;
 beforeEach(async () => {
-  world = await watchedWorld();
+  world = await startWatchdogFixture();
 });
 afterEach(() => world.stop());
 
 const slotOf = (hour: number) => `2026-11-01T${String(hour).padStart(2, '0')}:00:00Z`;
 const sealAt = async (hour: number, readings = healthy) => {
   const now = () => new Date(Date.parse(slotOf(hour)) + 60_000);
-  return backupToy({ vault: world.vault, keys: world.keys, now }, slotOf(hour), {}, readings);
+  return runToyBackup({ vault: world.vault, keys: world.keys, now }, slotOf(hour), {}, readings);
 };
 
 /** A run at this slot that ends with an error, as the workflow ends it. */
 async function failAt(hour: number, error: string) {
   const now = () => new Date(Date.parse(slotOf(hour)) + 60_000);
-  const run = toyRun(slotOf(hour));
-  const steps = toySteps({ vault: world.vault, keys: world.keys, now }, run);
+  const run = buildToyRun(slotOf(hour));
+  const steps = createToySteps({ vault: world.vault, keys: world.keys, now }, run);
   const { fence } = await steps.claim();
   await failRun({ run, fence, failure: { Error: error, Cause: '{"errorMessage":"said so"}' } }, steps.ports);
 }
@@ -51,7 +65,7 @@ async function failAt(hour: number, error: string) {
 /** What is raised when the watchdog goes on seeing this. */
 const raisedBy = (metrics: readonly Datapoint[]): string[] =>
   [...alarms]
-    .filter(([, alarm]) => stateOf(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
+    .filter(([, alarm]) => evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
     .map(([name]) => name)
     .sort();
 
@@ -61,7 +75,7 @@ const RPO = ['toy-1_app_RPO_EXCEEDED', 'toy-1_ledger_RPO_EXCEEDED'];
  * Those of chains and of members are in stacks of their own, and driven in `chain.slow` and in `test/lambdas/delivery`. Those
  * of a declared replication are driven in `replication.slow.test.ts`.
  */
-const ofSets = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(getAwsRule(name).each));
+const ofSets = awsAlarms.filter((name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getAwsRule(name).each));
 
 /** Each fault, by what it is, with every alarm that it raises and no other. */
 const faults: readonly (readonly [string, readonly string[], () => Promise<void> | void])[] = [
@@ -85,10 +99,10 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['toy-1_ORDER_VIOLATED'],
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
-      const run = toyRun(slotOf(12));
-      const steps = toySteps({ vault: world.vault, keys: world.keys, now }, run, {
+      const run = buildToyRun(slotOf(12));
+      const steps = createToySteps({ vault: world.vault, keys: world.keys, now }, run, {
         ...healthy,
-        app: reading('app', 'seen', 9),
+        app: buildReading('app', 'seen', 9),
       });
       await steps.claim();
       await steps.capture();
@@ -125,7 +139,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     ['toy-1_IDENTITIES_MISSING'],
     async () => {
       const now = () => new Date('2026-11-01T12:01:00Z');
-      await backupToy({ vault: world.vault, keys: world.keys, now }, slotOf(12), WITH_IDENTITIES);
+      await runToyBackup({ vault: world.vault, keys: world.keys, now }, slotOf(12), WITH_IDENTITIES);
       world.now = new Date('2026-11-01T12:10:00Z');
     },
   ],
@@ -208,7 +222,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     () => {
       const { clusterSnapshots } = world.rds.world;
       for (let n = 1; n <= 71; n += 1) {
-        clusterSnapshots.set(`c-${n}`, { shape: {}, madeAt: 0, course: always('available') });
+        clusterSnapshots.set(`c-${n}`, { shape: {}, madeAt: 0, course: holdStatus('available') });
       }
     },
   ],
@@ -241,7 +255,7 @@ const addSnapshot = (id: string, shape: object) =>
   world.rds.world.snapshots.set(id, {
     shape: { DBSnapshotIdentifier: id, SnapshotType: 'manual', ...shape },
     madeAt: 0,
-    course: always('available'),
+    course: holdStatus('available'),
   });
 
 /** Flips the last bit of the first digit of a member. */
@@ -260,7 +274,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     await sealAt(8);
     const { metrics } = await world.turn();
     expect(raisedBy(metrics)).toEqual([]);
-    const blind = [...alarms].filter(([, alarm]) => !metrics.some((point) => isOf(alarm, point)));
+    const blind = [...alarms].filter(([, alarm]) => !metrics.some((point) => matchesAlarmMetric(alarm, point)));
     expect(blind.filter(([, { Namespace }]) => Namespace === 'Ledgerhold')).toEqual([]);
   });
 
@@ -284,15 +298,15 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     );
     const raised = raisedBy([]);
     expect(raised).toContain('WATCHDOG_SILENT');
-    expect(new Set(raised.map(alarmIn))).toEqual(new Set(absent));
+    expect(new Set(raised.map(parseAlarmKind))).toEqual(new Set(absent));
   });
 
   test('that nothing is expected of, such as over a chain that is switched off, wakes nobody', async () => {
-    const idle = await watchedWorld([]);
+    const idle = await startWatchdogFixture([]);
     try {
       const { metrics } = await idle.turn();
       const silent = [...alarms].find(([name]) => name === 'WATCHDOG_SILENT')?.[1];
-      expect(silent && stateOf(silent, [metrics, metrics, metrics])).toBe('OK');
+      expect(silent && evaluateAlarm(silent, [metrics, metrics, metrics])).toBe('OK');
     } finally {
       await idle.stop();
     }
@@ -301,11 +315,11 @@ describe('the watchdog, with the alarms as they are deployed', () => {
   test('that comes late once wakes nobody', async () => {
     await sealAt(8);
     const { metrics } = await world.turn();
-    for (const alarm of alarms.values()) expect(stateOf(alarm, [metrics, [], metrics])).toBe('OK');
+    for (const alarm of alarms.values()) expect(evaluateAlarm(alarm, [metrics, [], metrics])).toBe('OK');
   });
 
   test('is driven into a fault for each of its alarms', () => {
-    const driven = new Set(faults.flatMap(([, raised]) => raised.map(alarmIn)));
+    const driven = new Set(faults.flatMap(([, raised]) => raised.map(parseAlarmKind)));
     const watched = ofSets.filter((name) => getAwsRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));
   });

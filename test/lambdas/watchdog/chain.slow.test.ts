@@ -7,10 +7,10 @@ import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
-import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
-import { type WatchedWorld, watchedWorld } from '../../support/alarms/watched-world.ts';
-import { CHAIN_NODE, historyIn } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { startWatchdogFixture, type WatchdogFixture } from '../../support/alarms/watched-world.ts';
+import { CHAIN_NODE, createHistoryRunner } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import '../../support/no-pauses.ts';
 
 const watched = WatchedNode.parse({
@@ -39,19 +39,19 @@ beforeAll(() => {
     .filter(({ Namespace }) => Namespace === 'Ledgerhold');
 });
 
-let world: WatchedWorld;
-let history: Awaited<ReturnType<typeof historyIn>>;
+let world: WatchdogFixture;
+let history: Awaited<ReturnType<typeof createHistoryRunner>>;
 beforeEach(async () => {
-  world = await watchedWorld([watched]);
+  world = await startWatchdogFixture([watched]);
   const place = { vault: world.vault, keys: world.keys, network: 'toy-net', now: () => world.now };
-  history = await historyIn(place, 10);
+  history = await createHistoryRunner(place, 10);
   await history.run('2026-11-01T08:00:00Z');
 });
 afterEach(() => world.stop());
 
 const raisedBy = (metrics: readonly Datapoint[]): string[] =>
   alarms
-    .filter((alarm) => stateOf(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
+    .filter((alarm) => evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
     .map(({ AlarmName }) => AlarmName.slice(PREFIX.length))
     .sort();
 
@@ -88,7 +88,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     ['BLOCKS_REPLACED'],
     async () => {
       history.node.fetchFinalized = history.node.fetchHead;
-      history.node.chain = await grown(history.node.chain, 6, branch(6, 2));
+      history.node.chain = await extendChain(history.node.chain, 6, buildBranch(6, 2));
       await history.run('2026-11-01T08:02:00Z');
       await history.run('2026-11-01T08:04:00Z');
     },
@@ -97,7 +97,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     'blocks that were not final were replaced',
     [],
     async () => {
-      history.node.chain = await grown(history.node.chain, 6, branch(6, 2));
+      history.node.chain = await extendChain(history.node.chain, 6, buildBranch(6, 2));
       await history.run('2026-11-01T08:02:00Z');
     },
   ],
@@ -105,7 +105,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     'a run was just sealed, but without blocks that are old',
     ['chain_RPO_EXCEEDED'],
     async () => {
-      history.node.chain = await grown(history.node.chain, 10, branch(5, 1));
+      history.node.chain = await extendChain(history.node.chain, 10, buildBranch(5, 1));
       history.freezeValidator(11);
       await history.run('2026-11-01T08:02:00Z');
     },
@@ -114,7 +114,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     'a validator stands still at the history’s last block',
     ['CONSENSUS_STALLED'],
     async () => {
-      history.node.chain = await grown(history.node.chain, 10, branch(5, 1));
+      history.node.chain = await extendChain(history.node.chain, 10, buildBranch(5, 1));
       history.freezeValidator(9);
       world.now = new Date('2026-11-01T12:01:00Z');
       await history.run('2026-11-01T12:00:00Z').catch(() => {});
@@ -191,8 +191,8 @@ describe('the watchdog over a chain', () => {
   test('a stall is over with the next run that is sealed', async () => {
     history.stall();
     await history.run('2026-11-01T08:02:00Z').catch(() => {});
-    history = await historyIn({ ...history, network: 'toy-net', now: () => world.now }, 10);
-    history.node.chain = await grown(history.node.chain, 10, branch(3, 1));
+    history = await createHistoryRunner({ ...history, network: 'toy-net', now: () => world.now }, 10);
+    history.node.chain = await extendChain(history.node.chain, 10, buildBranch(3, 1));
     world.now = new Date('2026-11-01T12:01:00Z');
     await history.run('2026-11-01T12:00:00Z');
     expect(raisedBy((await world.turn()).metrics)).toEqual([]);

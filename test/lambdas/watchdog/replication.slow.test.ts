@@ -9,8 +9,8 @@ import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
 import { parseForDeployment } from '../../../src/config/for-deployment.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
 
 const configWith = (sequencer: string, participant = '') => `
 network: acme
@@ -83,11 +83,11 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
     }
     expect(notes).toHaveLength(points.reduce((sum, { value }) => sum + value, 0));
     const alarms = alarmsIn(resources);
-    return Object.fromEntries(alarms.map((each) => [each.AlarmName, stateOf(each, [points, points, points])]));
+    return Object.fromEntries(alarms.map((each) => [each.AlarmName, evaluateAlarm(each, [points, points, points])]));
   }
 
   const databases = (sequencer: object, participant: object): FakeRds => {
-    const rds = fakeRds({ now: () => new Date() });
+    const rds = createFakeRds({ now: () => new Date() });
     rds.addInstance('sequencer-db', sequencer);
     rds.addInstance('participant-db', participant);
     return rds;

@@ -12,10 +12,10 @@ import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const network = NetworkName.parse('toy-net');
-const keys = newKeys();
+const keys = generateKeys();
 const watched = (node: string) =>
   WatchedNode.parse({ node, everySeconds: 14_400, timeZone: 'UTC', components: ['app', 'ledger'], credentials: [] });
 
@@ -85,7 +85,7 @@ function world(vault: WatchedVault) {
 }
 
 const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
-  backupToy({ vault, keys, now: () => new Date(Date.parse(slot) + minutes * 60_000) }, slot, {
+  runToyBackup({ vault, keys, now: () => new Date(Date.parse(slot) + minutes * 60_000) }, slot, {
     node: NodeName.parse(node),
   });
 const SLOT = '2026-11-01T08:00:00Z';
@@ -158,7 +158,7 @@ describe('a turn of the watchdog', () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = world(vault);
-    await turn(['toy-1'], { publicKeyPem: async () => newKeys().publicKey });
+    await turn(['toy-1'], { publicKeyPem: async () => generateKeys().publicKey });
     expect(values.has('RpoAge toy-1 app')).toBe(false);
     expect(values.get('Damages toy-1')).toBe(1);
   });
@@ -176,7 +176,7 @@ describe('a turn of the watchdog', () => {
   test('sees a run under way, until its lease has run out', async () => {
     const vault = new WatchedVault();
     const at = (time: string) => ({ vault, keys, now: () => new Date(time) });
-    await toySteps(at('2026-11-01T08:01:00Z'), toyRun(SLOT)).claim();
+    await createToySteps(at('2026-11-01T08:01:00Z'), buildToyRun(SLOT)).claim();
     const { values, turn } = world(vault);
     await turn(['toy-1']);
     expect(values.get('RunningFor toy-1')).toBe(600);
@@ -187,7 +187,7 @@ describe('a turn of the watchdog', () => {
   test('believes a reference to a snapshot only if RDS has it whole', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
-    const steps = toySteps({ vault, keys, now }, toyRun(SLOT));
+    const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
     const { finish } = steps.ports.captures;
     const asSnapshot = async (handle: string) => {
       const captured = await finish(handle);
@@ -206,8 +206,8 @@ describe('a turn of the watchdog', () => {
     await turn(['toy-1']);
     expect(values.get('Damages toy-1')).toBe(2);
     expect(log.join('\n')).toContain('SNAPSHOT_MISSING');
-    const ids = toyRun(SLOT).components.map(({ component }) =>
-      buildSnapshotId({ ...toyRun(SLOT), component, fence: 1 as never }, sha256),
+    const ids = buildToyRun(SLOT).components.map(({ component }) =>
+      buildSnapshotId({ ...buildToyRun(SLOT), component, fence: 1 as never }, sha256),
     );
     await turn(['toy-1'], {
       fetchSnapshotInventory: async () => ({ available: new Set(ids), keys: new Set<string>() }),
@@ -218,7 +218,7 @@ describe('a turn of the watchdog', () => {
   test('finds the secret of the identities behind a quarter of an hour after the set, and not before', async () => {
     const vault = new WatchedVault();
     const now = () => new Date('2026-11-01T08:01:00Z');
-    const steps = toySteps({ vault, keys, now }, toyRun(SLOT));
+    const steps = createToySteps({ vault, keys, now }, buildToyRun(SLOT));
     const { finish } = steps.ports.captures;
     const noted = async (handle: string) =>
       Captured.parse({ ...(await finish(handle)), notes: { 'secret.versionId': 'two' } });
@@ -257,7 +257,7 @@ describe('a turn of the watchdog', () => {
     const { values, turn } = world(vault);
     await turn(['toy-1']);
     expect([values.get('DrillAge toy-1'), values.get('DrillFailed toy-1')]).toEqual([3600, 1]);
-    await recordDrill(vault, newKeys().signer, drill);
+    await recordDrill(vault, generateKeys().signer, drill);
     values.clear();
     await turn(['toy-1']);
     expect(values.has('DrillAge toy-1')).toBe(false);

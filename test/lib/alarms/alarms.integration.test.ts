@@ -8,14 +8,14 @@ import {
   getRunbookPath,
   isDrillAlarm,
 } from '../../../src/core/alarms/alarms.ts';
-import { type AlarmProperties, alarmIn, ELSEWHERE } from '../../support/alarms/state.ts';
-import { watchedStack } from '../../support/alarms/watched-stack.ts';
+import { type AlarmProperties, OTHER_STACK_SCOPES, parseAlarmKind } from '../../support/alarms/state.ts';
+import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
 
 const COMPONENTS = ['identities', 'validator-app', 'participant'];
 
-let made: ReturnType<typeof watchedStack>;
+let made: ReturnType<typeof createWatchedStack>;
 beforeAll(() => {
-  made = watchedStack('acme', { 'validator-1': COMPONENTS, 'validator-2': COMPONENTS });
+  made = createWatchedStack('acme', { 'validator-1': COMPONENTS, 'validator-2': COMPONENTS });
 });
 
 describe('the alarms of a network', () => {
@@ -23,22 +23,24 @@ describe('the alarms of a network', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
-    const here = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(getAwsRule(name).each));
-    expect(new Set(made.alarms.map(({ AlarmName }) => alarmIn(AlarmName)))).toEqual(new Set(here));
+    const here = awsAlarms.filter(
+      (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getAwsRule(name).each),
+    );
+    expect(new Set(made.alarms.map(({ AlarmName }) => parseAlarmKind(AlarmName)))).toEqual(new Set(here));
     expect(named('_validator-1_')).toHaveLength(countNodeAlarms({ components: COMPONENTS }));
     expect(new Set(made.alarms.map(({ AlarmName }) => AlarmName)).size).toBe(made.alarms.length);
   });
 
   test('are told apart where a node and a component could be read as another node and component', () => {
-    const { alarms } = watchedStack('acme', { x: ['y-z'], 'x-y': ['z'] });
-    const names = alarms.map(({ AlarmName }) => AlarmName).filter((each) => alarmIn(each) === 'RPO_EXCEEDED');
+    const { alarms } = createWatchedStack('acme', { x: ['y-z'], 'x-y': ['z'] });
+    const names = alarms.map(({ AlarmName }) => AlarmName).filter((each) => parseAlarmKind(each) === 'RPO_EXCEEDED');
     expect(names.toSorted()).toEqual(['ledgerhold-acme_x-y_z_RPO_EXCEEDED', 'ledgerhold-acme_x_y-z_RPO_EXCEEDED']);
   });
 
   test('say what they mean, where their runbook is and where to look', () => {
     for (const { AlarmName, AlarmDescription } of made.alarms) {
       const text = JSON.stringify(AlarmDescription);
-      const name = awsAlarms.find((each) => alarmIn(AlarmName) === each);
+      const name = awsAlarms.find((each) => parseAlarmKind(AlarmName) === each);
       expect(text).toContain(name === undefined ? 'none' : getRunbookPath(name));
       expect(text).toContain(`#alarmsV2:alarm/${AlarmName}`);
       expect(text.length).toBeLessThan(1024);
@@ -85,7 +87,9 @@ describe('the alarms of a network', () => {
 
 describe('what wakes somebody', () => {
   const paging = (alarms: readonly AlarmProperties[]) =>
-    alarms.filter(({ AlarmName }) => awsAlarms.some((name) => alarmIn(AlarmName) === name && getAwsRule(name).pages));
+    alarms.filter(({ AlarmName }) =>
+      awsAlarms.some((name) => parseAlarmKind(AlarmName) === name && getAwsRule(name).pages),
+    );
   const pages = (template: Template) =>
     Object.values(template.findResources('AWS::CloudWatch::CompositeAlarm')).map(({ Properties }) => Properties);
 
@@ -105,7 +109,7 @@ describe('what wakes somebody', () => {
     const longest = (prefix: string, n: number) => `${prefix}${n}`.padEnd(24, 'x');
     const names = Array.from({ length: 31 }, (_, n) => longest('c', n));
     const nodes = Object.fromEntries([0, 1].map((n) => [longest('n', n), names]));
-    const { template } = watchedStack('x'.repeat(40), nodes);
+    const { template } = createWatchedStack('x'.repeat(40), nodes);
     const alarm = `arn:aws:cloudwatch:ap-southeast-2:111111111111:alarm:ledgerhold-${'x'.repeat(40)}_${'x'.repeat(49)}_RPO_EXCEEDED`;
     for (const { AlarmRule } of pages(template)) {
       const rule = JSON.stringify(AlarmRule);
@@ -119,7 +123,7 @@ describe('what wakes somebody', () => {
 
   test('is each of them by itself where there are no composite alarms', () => {
     const context = { [NO_COMPOSITE]: true };
-    const { template, alarms, idOf, backup } = watchedStack('acme', { 'validator-1': COMPONENTS }, context);
+    const { template, alarms, idOf, backup } = createWatchedStack('acme', { 'validator-1': COMPONENTS }, context);
     template.resourceCountIs('AWS::CloudWatch::CompositeAlarm', 0);
     const page = idOf(backup.watch.topics.pages.topicArn);
     const waking = alarms.filter(({ AlarmActions }) => JSON.stringify(AlarmActions).includes(page));

@@ -13,26 +13,26 @@ import { VaultUnavailable } from '../../../src/core/vault.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
-import { watchedStack } from '../../support/alarms/watched-stack.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
-import { emitted } from '../../support/workflows.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const day = (n: number) => new Date(Date.UTC(2026, 10, n));
 const clock = { now: () => day(28) };
 const NETWORK = 'ledgerhold-toy-net_';
 
-let made: ReturnType<typeof watchedStack>;
+let made: ReturnType<typeof createWatchedStack>;
 beforeAll(() => {
-  made = watchedStack('toy-net', { 'toy-1': ['app', 'ledger'] });
+  made = createWatchedStack('toy-net', { 'toy-1': ['app', 'ledger'] });
 });
 
 let vault: MemoryVault;
 let said: string[];
 beforeEach(async () => {
   [vault, said] = [new MemoryVault(), []];
-  for (const n of [1, 2, 3]) await backupToy({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
+  for (const n of [1, 2, 3]) await runToyBackup({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
 });
 
 const journal: Journal = {
@@ -91,12 +91,12 @@ describe('RETENTION_FAILED', () => {
       listNodes: deployed(listNodes, runListNodes, { vault }),
       retainNode: deployed(retainNode, runRetainNode, ports, errors.count),
     };
-    await createRuntime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
+    await createRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run({}, { executionId: 'exec-1' });
     return errors.points;
   }
 
   test('is not raised while what should expire does', async () => {
-    expect(stateOf(alarmNamed('RETENTION_FAILED'), [await retained()])).toBe('OK');
+    expect(evaluateAlarm(alarmNamed('RETENTION_FAILED'), [await retained()])).toBe('OK');
     expect(said).toEqual([]);
   });
 
@@ -104,7 +104,7 @@ describe('RETENTION_FAILED', () => {
     vault.objects.delete('sets/toy-1/manifests/00000002.json');
     const points = await retained();
     expect(points).toHaveLength(1);
-    expect(stateOf(alarmNamed('RETENTION_FAILED'), [points])).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('RETENTION_FAILED'), [points])).toBe('ALARM');
     expect(said.join()).toMatch(/failed .*"step":"retain-node".*RetentionRefused/);
   });
 
@@ -115,7 +115,7 @@ describe('RETENTION_FAILED', () => {
         return Promise.reject(new VaultUnavailable('locked until 2027', 'Wait.'));
       }
     }
-    expect(stateOf(alarmNamed('RETENTION_FAILED'), [await retained(new Locked())])).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('RETENTION_FAILED'), [await retained(new Locked())])).toBe('ALARM');
     expect(said.join()).toContain('locked until 2027');
   });
 });
@@ -134,7 +134,7 @@ describe('RETENTION_SILENT', () => {
         listNodes: deployed(listNodes, runListNodes, { vault: each }),
         retainNode: defineLocalStep(retainNode, () => Promise.reject(new VaultUnavailable('locked', 'Wait.'))),
       };
-      const machine = createRuntime({ definition: emitted('retention'), steps });
+      const machine = createRuntime({ definition: loadBuiltWorkflow('retention'), steps });
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }
     return hours.map(({ points }) => points);
@@ -146,16 +146,16 @@ describe('RETENTION_SILENT', () => {
   }
 
   test('is not raised while one execution in two hours comes through, whatever becomes of its nodes', async () => {
-    expect(stateOf(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
+    expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, vault))).toBe('OK');
   });
 
   test('is raised by a schedule that starts nothing', async () => {
-    expect(stateOf(alarmNamed('RETENTION_SILENT'), await retained(undefined, undefined))).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(undefined, undefined))).toBe('ALARM');
   });
 
   test('is raised by a vault whose nodes cannot be listed', async () => {
     const unlisted = new Unlisted();
-    expect(stateOf(alarmNamed('RETENTION_SILENT'), await retained(unlisted, unlisted))).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('RETENTION_SILENT'), await retained(unlisted, unlisted))).toBe('ALARM');
   });
 });
 
@@ -173,7 +173,7 @@ describe('SECOND_VAULT_BEHIND', () => {
         return { done: true, waitSeconds: 0, copied: 0, going: 0, waiting: 0 };
       }),
     };
-    const machine = createRuntime({ definition: emitted('second-vault'), steps });
+    const machine = createRuntime({ definition: loadBuiltWorkflow('second-vault'), steps });
     for (const [hour, { count }] of hours.entries()) {
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }
@@ -182,13 +182,13 @@ describe('SECOND_VAULT_BEHIND', () => {
 
   test('is not raised while the second vault is given what it lacks', async () => {
     const second = new MemoryVault();
-    expect(stateOf(alarmNamed('SECOND_VAULT_BEHIND'), await copied(second))).toBe('OK');
+    expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(second))).toBe('OK');
     expect([...second.objects.keys()].filter((key) => key.includes('/manifests/')).length).toBeGreaterThan(2);
   });
 
   test('is raised by damage to the first, which is not copied', async () => {
     vault.objects.delete('sets/toy-1/runs/slot-2/1/app.bin');
-    expect(stateOf(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new MemoryVault()))).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new MemoryVault()))).toBe('ALARM');
     expect(said.join()).toContain('CopyRefused');
   });
 
@@ -198,7 +198,7 @@ describe('SECOND_VAULT_BEHIND', () => {
         return Promise.reject(new VaultUnavailable('no space left', 'Make room.'));
       }
     }
-    expect(stateOf(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new Full()))).toBe('ALARM');
+    expect(evaluateAlarm(alarmNamed('SECOND_VAULT_BEHIND'), await copied(new Full()))).toBe('ALARM');
     expect(said.join()).toContain('no space left');
   });
 });

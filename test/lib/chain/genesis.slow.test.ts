@@ -12,8 +12,8 @@ import { ChainBackup, chainsOf, LedgerBackup } from '../../../lib/cdk.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
-import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildSealedChain, createMembers, type Member } from '../../support/chain/sealed-chain.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-genesis-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -46,16 +46,16 @@ nodes:
 
 let validators: Member[];
 beforeAll(async () => {
-  validators = await members(4);
+  validators = await createMembers(4);
   writeFileSync(join(folder, 'genesis.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000 }));
 });
 
 /** Runs the steps up to the export as Lambda does: each as its bundle, in a bare Node process. */
 async function exportedBy(exportRange: string, chains: string, signers: readonly Member[]) {
   const block = { protocol: 'qbft', validators, signers } as const;
-  const blocks = await sealedChain(Array.from({ length: 6 }, () => block));
-  await using monitor = await ethereumNode({ blocks, dialect: 'quorum' });
-  await using validator = await ethereumNode({ blocks, dialect: 'quorum' });
+  const blocks = await buildSealedChain(Array.from({ length: 6 }, () => block));
+  await using monitor = await startFakeEthereumNode({ blocks, dialect: 'quorum' });
+  await using validator = await startFakeEthereumNode({ blocks, dialect: 'quorum' });
   const s3 = await startFaultyS3();
   const env = {
     AWS_REGION: 'eu-central-1',

@@ -11,7 +11,7 @@ import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { ChainRunRequest } from '../../../src/core/chain/chain.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { iamOf } from '../../support/iam.ts';
+import { createIamSimulator } from '../../support/iam.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf';
 const chain = (more: object = {}) => ({
@@ -174,7 +174,7 @@ describe('the roles of a chain', () => {
   const [props] = listChainNodes(Config.parse({ ...PARTS, nodes: [chain()] }));
   if (props === undefined) throw new Error('there is no chain');
   new ChainBackup(stack, 'Chain', { network, chain: props, storage, watch, group: 2 });
-  const may = iamOf(together);
+  const may = createIamSimulator(together);
   const vault = 'arn:aws:s3:::Backup-Storage-Vault';
   const once = { 's3:if-none-match': '*' };
 

@@ -5,25 +5,25 @@ import { Config } from '../../../src/config/schema.ts';
 import { getSecondSnapshotsRoleName, getSnapshotKeeperRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import {
-  APART,
-  actions,
+  BASE_CONFIG,
   COPIER,
-  deployed,
+  createStacks,
+  flattenIntrinsics,
+  ISOLATED_NODE,
   KEEPER,
+  listActions,
+  listStatements,
   NODE,
-  PARTS,
-  plain,
   S3,
-  statementsOf,
 } from '../../support/second-stacks.ts';
 
-const { main, second } = deployed();
+const { main, second } = createStacks();
 if (second === undefined) throw new Error('the second vault has a stack');
 const ours = Template.fromStack(main);
 const theirs = Template.fromStack(second);
 
 describe('the role that has snapshots copied', () => {
-  const own = statementsOf(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
+  const own = listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
   test('has a name that the other account can rely on, within what IAM allows', () => {
@@ -47,7 +47,7 @@ describe('the role that has snapshots copied', () => {
   });
 
   test('takes, deletes and copies none itself, and reads no artifact but references', () => {
-    expect(actions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
+    expect(listActions(own).filter((action) => /^rds:(?!Describe)/.test(action))).toEqual([
       'rds:ModifyDBClusterSnapshotAttribute',
       'rds:ModifyDBSnapshotAttribute',
     ]);
@@ -68,11 +68,13 @@ describe('the role that has snapshots copied', () => {
 });
 
 describe('the role that copies snapshots in the second account', () => {
-  const own = statementsOf(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
+  const own = listStatements(theirs, 'AWS::IAM::Policy', /SnapshotKeeper/);
   const of = (action: string) => own.filter(({ Action }) => [Action].flat().includes(action));
 
   test('is for the one role of the first account', () => {
-    const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) => plain(Properties));
+    const [keeper] = Object.values(theirs.findResources('AWS::IAM::Role')).map(({ Properties }) =>
+      flattenIntrinsics(Properties),
+    );
     const may = { Action: 'sts:AssumeRole', Condition: { ArnEquals: { 'aws:PrincipalArn': COPIER } } };
     expect(keeper).toMatchObject({
       RoleName: 'ledgerhold-acme_RdsKeeper',
@@ -81,7 +83,7 @@ describe('the role that copies snapshots in the second account', () => {
   });
 
   test('copies under names of its own, and can neither delete, share, change nor restore', () => {
-    expect(actions(own).filter((action) => action.startsWith('rds:'))).toEqual([
+    expect(listActions(own).filter((action) => action.startsWith('rds:'))).toEqual([
       'rds:AddTagsToResource',
       'rds:CopyDBClusterSnapshot',
       'rds:CopyDBSnapshot',
@@ -107,7 +109,7 @@ describe('the role that copies snapshots in the second account', () => {
     }
     expect(of('kms:CreateGrant')[0]?.Condition).toMatchObject({ Bool: { 'kms:GrantIsForAWSResource': 'true' } });
     expect(
-      actions(own.filter(({ Resource }) => /111111111111:key/.test(String(Resource)) && !Array.isArray(Resource))),
+      listActions(own.filter(({ Resource }) => /111111111111:key/.test(String(Resource)) && !Array.isArray(Resource))),
     ).toEqual(['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom']);
   });
 
@@ -116,7 +118,7 @@ describe('the role that copies snapshots in the second account', () => {
     const [copier] = Object.values(ours.findResources('AWS::Lambda::Function')).filter(
       ({ Properties }) => Properties.Environment?.Variables.SECOND_ROLE !== undefined,
     );
-    expect(plain(copier?.['Properties'].Environment.Variables)).toMatchObject({
+    expect(flattenIntrinsics(copier?.['Properties'].Environment.Variables)).toMatchObject({
       SECOND_ROLE: KEEPER,
       SECOND_KEY: 'arn:aws:kms:eu-west-1:222222222222:alias/ledgerhold-acme_Second',
     });
@@ -129,7 +131,7 @@ describe('a run where there is a second vault', () => {
       ({ Properties }) => Properties.Environment?.Variables.COPIED_ELSEWHERE ?? [],
     );
   const looking = (template: Template) =>
-    statementsOf(template, 'AWS::IAM::Policy', /(Preflight|StartCapture)Role/).filter(
+    listStatements(template, 'AWS::IAM::Policy', /(Preflight|StartCapture)Role/).filter(
       ({ Action }) => Action === 'kms:DescribeKey',
     );
 
@@ -140,15 +142,14 @@ describe('a run where there is a second vault', () => {
   });
 
   test('is as before without one', () => {
-    const alone = Template.fromStack(deployed(null).main);
+    const alone = Template.fromStack(createStacks(null).main);
     expect(environments(alone)).toEqual(['no', 'no']);
     expect(looking(alone)).toEqual([]);
   });
 
   test('knows of it in every group of the nodes', () => {
-    expect(buildBackupProps(Config.parse({ ...PARTS, secondVault: { s3: S3 }, nodes: [NODE, APART] }))).toMatchObject([
-      { copiedElsewhere: true, secondVault: { bucket: 'acme-second' } },
-      { copiedElsewhere: true },
-    ]);
+    expect(
+      buildBackupProps(Config.parse({ ...BASE_CONFIG, secondVault: { s3: S3 }, nodes: [NODE, ISOLATED_NODE] })),
+    ).toMatchObject([{ copiedElsewhere: true, secondVault: { bucket: 'acme-second' } }, { copiedElsewhere: true }]);
   });
 });

@@ -7,7 +7,7 @@ import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const lookUntil = Instant.parse('2026-11-24T12:20:00.000Z');
 const snapshots = [UncopiedSnapshot.parse({ node: 'validator-1', seq: 1, component: 'participant' })];
@@ -26,7 +26,7 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
     const done = look(looks.length);
     return { done, waitSeconds: done ? 0 : 1, copied: 1, going: 0, waiting: 0 };
   });
-  const definition = emitted('second-vault');
+  const definition = loadBuiltWorkflow('second-vault');
   const steps = { copyVault: turning, copySnapshots: looking };
   const run = () => createRuntime({ definition, steps }).run({}, { executionId: 'exec-1' });
   return { run, turns: () => turns, looks };

@@ -7,17 +7,25 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { extractDefinition } from '../../../lib/workflow-definition.ts';
 import { getSecondVaultRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { type AlarmProperties, stateOf } from '../../support/alarms/state.ts';
-import { actions, COPIER, deployed, plain, ROLE, S3, statementsOf } from '../../support/second-stacks.ts';
-import { emitted } from '../../support/workflows.ts';
+import { type AlarmProperties, evaluateAlarm } from '../../support/alarms/state.ts';
+import {
+  COPIER,
+  createStacks,
+  flattenIntrinsics,
+  listActions,
+  listStatements,
+  ROLE,
+  S3,
+} from '../../support/second-stacks.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const { main, second } = deployed();
+const { main, second } = createStacks();
 if (second === undefined) throw new Error('the second vault has a stack');
 const ours = Template.fromStack(main);
 const theirs = Template.fromStack(second);
 
 describe('the role that fills the second vault', () => {
-  const own = statementsOf(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
+  const own = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
 
   test('has a name that the other account can rely on, within what IAM allows', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
@@ -25,7 +33,7 @@ describe('the role that fills the second vault', () => {
   });
 
   test('may read the first vault, and add, read and list in the second; nothing else', () => {
-    expect(actions(own)).toEqual([
+    expect(listActions(own)).toEqual([
       'kms:Decrypt',
       'kms:Decrypt',
       'kms:GenerateDataKey',
@@ -62,7 +70,7 @@ describe('the role that fills the second vault', () => {
 });
 
 describe('the stack of the second vault', () => {
-  const policy = statementsOf(theirs, 'AWS::S3::BucketPolicy', /Vault/);
+  const policy = listStatements(theirs, 'AWS::S3::BucketPolicy', /Vault/);
   const allowed = policy.filter(({ Effect }) => Effect === 'Allow');
   const about = (sid: string) => policy.find(({ Sid }) => Sid === sid);
 
@@ -89,7 +97,7 @@ describe('the stack of the second vault', () => {
   });
 
   test('lets one role of the first account add, read and list, another tell where copies lie, and nobody do anything else', () => {
-    expect(actions(allowed.filter(({ Sid = '' }) => Sid.startsWith('Filler')))).toEqual([
+    expect(listActions(allowed.filter(({ Sid = '' }) => Sid.startsWith('Filler')))).toEqual([
       's3:AbortMultipartUpload',
       's3:GetObject',
       's3:ListBucket',
@@ -101,8 +109,8 @@ describe('the stack of the second vault', () => {
       const role = Sid.startsWith('Filler') ? ROLE : COPIER;
       expect(Condition).toEqual({ ArnEquals: { 'aws:PrincipalArn': role } });
     }
-    const key = statementsOf(theirs, 'AWS::KMS::Key', /BucketKey/).filter(({ Sid }) => Sid === 'FillerSealsAndOpens');
-    expect(actions(key)).toEqual(['kms:Decrypt', 'kms:GenerateDataKey']);
+    const key = listStatements(theirs, 'AWS::KMS::Key', /BucketKey/).filter(({ Sid }) => Sid === 'FillerSealsAndOpens');
+    expect(listActions(key)).toEqual(['kms:Decrypt', 'kms:GenerateDataKey']);
     expect(key[0]).toMatchObject({ Condition: { ArnEquals: { 'aws:PrincipalArn': ROLE } } });
   });
 
@@ -121,14 +129,14 @@ describe('the stack of the second vault', () => {
   });
 
   test('may be in the same account, whose owner then keeps the right to delete', () => {
-    const same = deployed({ ...S3, account: '111111111111' }).second;
+    const same = createStacks({ ...S3, account: '111111111111' }).second;
     expect(JSON.stringify(same && Template.fromStack(same).toJSON())).not.toContain('FirstAccountDeletesNothing');
   });
 
   test('keeps to the prefix of the config, as every other reader of the vault does', () => {
-    const { second: other } = deployed({ ...S3, prefix: 'networks/acme' });
+    const { second: other } = createStacks({ ...S3, prefix: 'networks/acme' });
     if (other === undefined) throw new Error('no stack');
-    const [adding] = statementsOf(Template.fromStack(other), 'AWS::S3::BucketPolicy', /Vault/).filter(
+    const [adding] = listStatements(Template.fromStack(other), 'AWS::S3::BucketPolicy', /Vault/).filter(
       ({ Sid }) => Sid === 'FillerAddsAndReads',
     );
     expect(adding?.Resource).toMatch(/\/networks\/acme\/\*$/);
@@ -136,7 +144,7 @@ describe('the stack of the second vault', () => {
 
   test('is not there without a second vault on AWS, and neither are role, workflow and alarm', () => {
     for (const none of [null, { ...S3, endpoint: 'https://s3.example.com' }]) {
-      const made = deployed(none);
+      const made = createStacks(none);
       expect(made.second).toBeUndefined();
       const text = JSON.stringify(Template.fromStack(made.main).toJSON());
       expect(text).not.toMatch(/SECOND_BUCKET|acme-second|acme-SECOND/);
@@ -145,9 +153,9 @@ describe('the stack of the second vault', () => {
 });
 
 describe('IAM, with the policies of both accounts', () => {
-  const identity = statementsOf(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
+  const identity = listStatements(ours, 'AWS::IAM::Policy', /CopyVaultRole/);
   const bucket = JSON.parse(
-    JSON.stringify(statementsOf(theirs, 'AWS::S3::BucketPolicy', /Vault/)).replaceAll(
+    JSON.stringify(listStatements(theirs, 'AWS::S3::BucketPolicy', /Vault/)).replaceAll(
       '<Vault>',
       'arn:aws:s3:::acme-second',
     ),
@@ -211,7 +219,7 @@ describe('IAM, with the policies of both accounts', () => {
   );
 
   test('lets the role that has snapshots copied say once where a copy lies, and add or take nothing else', async () => {
-    const own = policyOf(statementsOf(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
+    const own = policyOf(listStatements(ours, 'AWS::IAM::Policy', /CopySnapshotsRole/));
     const copy = { principal: COPIER, policy: own, key: 'sets/one/runs/slot/1/copies/participant.json' };
     expect(await may('s3:PutObject', once, copy)).toBe(true);
     expect(await may('s3:GetObject', {}, copy)).toBe(true);
@@ -240,15 +248,17 @@ describe('the copy', () => {
   test('is deployed as the build has written it, and valid to the validator of the language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
-    expect(extractDefinition(secondVault.workflow.stateMachine, secondVault.all)).toEqual(emitted('second-vault'));
-    const text = JSON.stringify(emitted('second-vault'));
+    expect(extractDefinition(secondVault.workflow.stateMachine, secondVault.all)).toEqual(
+      loadBuiltWorkflow('second-vault'),
+    );
+    const text = JSON.stringify(loadBuiltWorkflow('second-vault'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });
 
   test('is started every hour by a role that may start nothing else', () => {
     ours.hasResourceProperties('AWS::Scheduler::Schedule', { ScheduleExpression: 'rate(1 hour)' });
-    const starting = statementsOf(ours, 'AWS::IAM::Policy', /SecondVaultScheduleRole/);
+    const starting = listStatements(ours, 'AWS::IAM::Policy', /SecondVaultScheduleRole/);
     expect(starting).toMatchObject([
       { Action: 'states:StartExecution', Resource: expect.stringMatching(/SecondVaultWorkflow/) },
     ]);
@@ -262,7 +272,7 @@ describe('SECOND_VAULT_BEHIND', () => {
 
   test('counts what AWS counts of the very state machine, in whole hours', () => {
     expect(alarm).toMatchObject({ Namespace: 'AWS/States', MetricName: 'ExecutionsSucceeded', Period: 3600 });
-    expect(plain(alarm?.Dimensions)).toEqual([
+    expect(flattenIntrinsics(alarm?.Dimensions)).toEqual([
       { Name: 'StateMachineArn', Value: expect.stringMatching(/SecondVaultWorkflow/) },
     ]);
   });
@@ -271,16 +281,16 @@ describe('SECOND_VAULT_BEHIND', () => {
     if (alarm === undefined) throw new Error('no such alarm');
     const dimensions = Object.fromEntries(alarm.Dimensions.map(({ Name, Value }) => [Name, Value])) as never;
     const ended = [{ namespace: 'AWS/States', name: 'ExecutionsSucceeded', dimensions, value: 1 }];
-    expect(stateOf(alarm, [ended, ended])).toBe('OK');
-    expect(stateOf(alarm, [ended, []])).toBe('OK');
-    expect(stateOf(alarm, [[], []])).toBe('ALARM');
+    expect(evaluateAlarm(alarm, [ended, ended])).toBe('OK');
+    expect(evaluateAlarm(alarm, [ended, []])).toBe('OK');
+    expect(evaluateAlarm(alarm, [[], []])).toBe('ALARM');
     const failed = [{ namespace: 'AWS/States', name: 'ExecutionsFailed', dimensions, value: 1 }];
-    expect(stateOf(alarm, [failed, failed])).toBe('ALARM');
+    expect(evaluateAlarm(alarm, [failed, failed])).toBe('ALARM');
   });
 });
 
 test('cdk-nag finds nothing but what is acknowledged, in both accounts', () => {
-  const { app } = deployed();
+  const { app } = createStacks();
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
   expect(() => app.synth()).not.toThrow();
 });

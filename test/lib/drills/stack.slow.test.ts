@@ -7,10 +7,10 @@ import { DrillStack } from '../../../lib/drills/stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { listRolePermissions } from '../../../scripts/role-permissions.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
-import { backupKms, sealWithFiles } from '../../support/drills/files.ts';
-import { drillWorld } from '../../support/drills/world.ts';
-import { ACCOUNT, type Call, type Iam, iamOf, REGION } from '../../support/iam.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { createBackupKmsMock, sealWithFiles } from '../../support/drills/files.ts';
+import { createDrillFixture } from '../../support/drills/world.ts';
+import { ACCOUNT, type Call, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 import { whole } from '../../support/sets/toy-sets.ts';
 
 const rds = (name: string, more: object = {}) => ({
@@ -90,7 +90,7 @@ describe('an alarm', () => {
     if (alarm === undefined) throw new Error(`there is no alarm ${name}`);
     const dimensions = { network: 'acme', node: 'one' };
     const point: Datapoint[] = value === undefined ? [] : [{ namespace: 'Ledgerhold', name: gauge, dimensions, value }];
-    return stateOf(alarm, Array(alarm.EvaluationPeriods).fill(point));
+    return evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(point));
   };
 
   test('is raised by a drill that did not pass', () => {
@@ -149,7 +149,7 @@ describe('the roles of a drill', () => {
   let iam: Iam;
   beforeAll(() => {
     // An app that has not been synthesized yet: what is in another stack is then still named by its path.
-    iam = iamOf(appOf({ every: '30 days' }).app);
+    iam = createIamSimulator(appOf({ every: '30 days' }).app);
   });
   const arn = (kind: string, name: string) => `arn:aws:rds:${REGION}:${ACCOUNT}:${kind}:${name}`;
   const copy = arn('db', 'ledgerhold-drill-participant-0123456789ab');
@@ -182,13 +182,13 @@ describe('the roles of a drill', () => {
   });
 
   test('read in the vault all that a drill asks for', async () => {
-    const world = drillWorld();
+    const world = createDrillFixture();
     await world.seal('2026-11-01T00:00:00Z');
     await world.drill();
     world.days(40);
     await world.drill();
-    const kms = backupKms();
-    const files = drillWorld({ decrypt: kms.decrypt });
+    const kms = createBackupKmsMock();
+    const files = createDrillFixture({ decrypt: kms.decrypt });
     await sealWithFiles(files, whole, kms.encryption);
     await files.drill();
     const roles = {

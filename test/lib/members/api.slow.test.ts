@@ -12,7 +12,7 @@ import { Config } from '../../../src/config/schema.ts';
 import { ROUTES } from '../../../src/core/members/api.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { ACCOUNT, iamOf, REGION } from '../../support/iam.ts';
+import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
 
 const chain = {
   name: 'consortium',
@@ -183,7 +183,7 @@ describe('the role of the API’s Lambda', () => {
     members: { [MemberId.parse('bank-a')]: '222222222222' },
     chains: {},
   });
-  const iam = iamOf(oneStack.node.root as App);
+  const iam = createIamSimulator(oneStack.node.root as App);
   const vault = 'arn:aws:s3:::Backup-Storage-Vault/acme/';
   const once = { 's3:if-none-match': '*', 's3:ObjectCreationOperation': 'true' };
   const over = { 's3:ObjectCreationOperation': 'true' };

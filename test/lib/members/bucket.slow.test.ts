@@ -9,7 +9,7 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { MemberBucket, type MemberBucketProps } from '../../../lib/members/bucket.ts';
 import { buildMemberCloudFormation, MemberBucketSpec } from '../../../src/core/members/template.ts';
 import { BUCKET, KEY, OPERATOR } from '../../support/members/iam.ts';
-import { resourcesByType } from '../../support/members/templates.ts';
+import { indexResourcesByType } from '../../support/members/templates.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-member-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -29,7 +29,8 @@ function plainly(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, plainly(each)]));
 }
-const resources = (template: unknown) => plainly(resourcesByType(template as Parameters<typeof resourcesByType>[0]));
+const resources = (template: unknown) =>
+  plainly(indexResourcesByType(template as Parameters<typeof indexResourcesByType>[0]));
 
 describe('a member’s bucket', () => {
   test.each(VARIANTS)('is by the construct what it is by the template, with %s', (_what, props) => {

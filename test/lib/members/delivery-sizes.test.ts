@@ -7,7 +7,7 @@ import { MemberId } from '../../../src/core/members/members.ts';
 import { paginateMembers } from '../../../src/core/members/pages.ts';
 import type { RuntimeEvent } from '../../../src/features/backup/runtime/local-step.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */
 const STATE = 256 * 1024;
@@ -46,7 +46,7 @@ test('ten thousand members with the longest names are looked at within what one 
     return { started: page.length };
   });
   const steps = { listMembers: listing, startDeliveries: starting };
-  const { events, largest } = await simulated({ definition: emitted('delivery'), steps }, {});
+  const { events, largest } = await simulated({ definition: loadBuiltWorkflow('delivery'), steps }, {});
   console.info(`10,000 members: ${looks} looks, ${events} events at most, largest state ${largest} bytes`);
   expect([waiting.size, looks]).toEqual([0, 3]);
   expect(largest).toBeLessThan(STATE);
@@ -55,7 +55,7 @@ test('ten thousand members with the longest names are looked at within what one 
 
 test('ten thousand files go to a member within what one execution may hold, though a turn bring few', async () => {
   // As long as one execution may take: 160 turns of nine minutes, 63 files a turn.
-  const definition = emitted('member-delivery');
+  const definition = loadBuiltWorkflow('member-delivery');
   const turns = Math.ceil(definition.TimeoutSeconds / TURN_SECONDS);
   let turn = 0;
   const delivering = defineLocalStep(deliverMember, async () => {

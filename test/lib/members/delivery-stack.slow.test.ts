@@ -6,8 +6,8 @@ import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { DeliveryStack } from '../../../lib/members/delivery-stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
-import { ACCOUNT, type Iam, iamOf, REGION } from '../../support/iam.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/state.ts';
+import { ACCOUNT, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 
 const PARTS = {
   network: 'acme',
@@ -100,7 +100,7 @@ describe('deliveries on AWS', () => {
       const periods = Array.from({ length: hours.length / each }, (_, n) =>
         looks.slice(n * each, (n + 1) * each).flat(),
       );
-      return stateOf(alarm, periods);
+      return evaluateAlarm(alarm, periods);
     };
     expect(stateAfter(0, 0, 0, 0, 0, 1)).toBe('ALARM');
     expect(stateAfter(0, 0, 0, undefined, undefined, 0)).toBe('OK');
@@ -118,7 +118,7 @@ describe('who may what, of the deliveries', () => {
   let iam: Iam;
   beforeAll(() => {
     // An app that has not been synthesized yet: what lies in another stack is then still told by its path.
-    iam = iamOf(appOf(MEMBERS).app);
+    iam = createIamSimulator(appOf(MEMBERS).app);
   });
   const vault = (key: string) => `arn:aws:s3:::Storage-Vault/acme/${key}`;
   const share = (key: string, network = 'acme') => `arn:aws:s3:::bank-0-files/ledgerhold/${network}/bank-0/${key}`;
@@ -220,6 +220,6 @@ describe('who may what, of the deliveries', () => {
   test('where the operator is a member, too, deliveries go to buckets of its account', async () => {
     const app = appOf([...MEMBERS, { id: 'bank-us', account: ACCOUNT, bucket: 'our-files', region: REGION }]).app;
     const call = { role: ROLE, action: 's3:PutObject', resource: OURS, context: once };
-    expect(await iamOf(app)(call)).toBe(true);
+    expect(await createIamSimulator(app)(call)).toBe(true);
   });
 });

@@ -7,7 +7,7 @@ import { StepFunctionsUnavailable } from '../../../src/core/executions.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));
 
@@ -27,7 +27,8 @@ describe('a look at the members', () => {
       return { started: page.length };
     });
     const steps = { listMembers: listing, startDeliveries: starting };
-    const run = () => createRuntime({ definition: emitted('delivery'), steps }).run({}, { executionId: 'exec-1' });
+    const run = () =>
+      createRuntime({ definition: loadBuiltWorkflow('delivery'), steps }).run({}, { executionId: 'exec-1' });
     return { run, started, looks: () => look };
   }
 
@@ -62,7 +63,7 @@ describe('the delivery to one member', () => {
       if (answer instanceof Error) throw answer;
       return { outcome: answer === true ? 'more' : 'whole', more: answer === true, objects: 1 } as const;
     });
-    const definition = emitted('member-delivery');
+    const definition = loadBuiltWorkflow('member-delivery');
     const input = { member: 'bank-a' };
     return {
       run: () => createRuntime({ definition, steps: { deliverMember: turn } }).run(input, { executionId: 'e' }),

@@ -14,7 +14,7 @@ import { StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { ACCOUNT, REGION } from '../../support/iam.ts';
-import { apiEvent } from '../../support/members/api-event.ts';
+import { buildApiEvent } from '../../support/members/api-event.ts';
 
 /** As many as the product is meant for, each with the longest id. */
 const MOST = 10_000;
@@ -96,7 +96,7 @@ describe('a Lambda that goes by the list', () => {
   test('serves the first member and the last, each to its own account alone', async () => {
     const s3 = await startFaultyS3();
     const asset = listed().find(([, list]) => 'chains' in list)?.[0] ?? '';
-    const ask = (n: number, of: number) => apiEvent({ account: accountOf(of) }, 'GET', `/members/${idOf(n)}`);
+    const ask = (n: number, of: number) => buildApiEvent({ account: accountOf(of) }, 'GET', `/members/${idOf(n)}`);
     const events = [ask(FIRST, FIRST), ask(LAST, LAST), ask(LAST, FIRST), ask(FIRST, MOST)];
     const code = `const { handler } = await import(${JSON.stringify(pathToFileURL(join(folder, asset, 'index.mjs')).href)});
       const said = [];

@@ -20,7 +20,7 @@ import { RdsUnavailable, SourceUnusable } from '../../../src/core/snapshots/rds.
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const components = ['identities', 'app', 'wallet', 'participant'];
 const input = Run.parse({
@@ -94,7 +94,7 @@ function backup(fault: (call: string, times: number) => void = () => {}, outcome
     }),
   } satisfies Record<string, LocalStep>;
   const run = () =>
-    createRuntime({ definition: emitted('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
+    createRuntime({ definition: loadBuiltWorkflow('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
   return { calls, failures, run };
 }
 

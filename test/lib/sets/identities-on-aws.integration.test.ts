@@ -24,14 +24,21 @@ import type { Http } from '../../../src/io/http.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { getManifestKey, getReceiptKey } from '../../../src/vault/layout.ts';
-import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
+import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { failureOf, said } from '../../support/said.ts';
-import { identitiesDump } from '../../support/sets/identities.ts';
-import { healthy, newKeys, reading, toyCaptures, toyProtocol, toyRun } from '../../support/sets/toy-sets.ts';
-import { emitted } from '../../support/workflows.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
+import { buildIdentitiesDump } from '../../support/sets/identities.ts';
+import {
+  buildReading,
+  buildToyRun,
+  createToyCaptures,
+  generateKeys,
+  healthy,
+  toyProtocol,
+} from '../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');
 const SECRET = getIdentitiesSecretName('toy-net', 'toy-1');
 const protocol: Protocol = {
@@ -54,7 +61,7 @@ const encryption: Encryption = {
 /** The real steps as they are deployed, over a vault in memory, with a validator that answers what `dump` is. */
 function deployed(configured: CaptureSource = { identities: source }) {
   const vault = new MemoryVault();
-  const secrets = fakeSecretsManager();
+  const secrets = createFakeSecretsManager();
   secrets.add(SECRET, PLACEHOLDER);
   secrets.mock.on(GetSecretValueCommand, { SecretId: 'arn:aws:secret' }).resolves({ SecretString: 'hunter2' });
   const answer = (value: unknown, status = 200) => ({
@@ -62,7 +69,7 @@ function deployed(configured: CaptureSource = { identities: source }) {
     headers: new Map([['content-type', 'application/json']]),
     body: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
   });
-  const validator: { says: unknown } = { says: identitiesDump('a') };
+  const validator: { says: unknown } = { says: buildIdentitiesDump('a') };
   const asked: string[] = [];
   const http: Http = async (url) =>
     asked.push(url) && url.includes('auth.')
@@ -72,10 +79,10 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const noDumps = { ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined };
   const reach = { vault, encryption, rds, clock: { now }, secrets: secrets.client, http: () => http, ...noDumps };
   const readings: Record<string, Reading> = { ...healthy };
-  const toy = toyCaptures(vault, readings, now);
+  const toy = createToyCaptures(vault, readings, now);
   const captures = createDeployedCaptures({
     ends: { identities: createFinishedCaptureTracker(), toy },
-    sourceOf: (_, component) =>
+    findSource: (_, component) =>
       component === 'identities'
         ? createDeployedSource(configured, reach)
         : { kind: 'toy', at: component, start: toy.start },
@@ -84,7 +91,7 @@ function deployed(configured: CaptureSource = { identities: source }) {
     vault,
     clock: { now },
     signer: keys.signer,
-    holderGone: () => false,
+    isHolderGone: () => false,
     lookupProtocol: () => protocol,
     captures: { ...captures, stop: async () => {} },
   };
@@ -97,8 +104,12 @@ function deployed(configured: CaptureSource = { identities: source }) {
   const seen: unknown[] = [];
   const backup = async (slot: string, names = ['identities', 'app', 'ledger']) => {
     const components = names.map((component) => ({ component, role: component }));
-    const run = toyRun(slot, { components, reason: 'manual' } as never);
-    const machine = createRuntime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
+    const run = buildToyRun(slot, { components, reason: 'manual' } as never);
+    const machine = createRuntime({
+      definition: loadBuiltWorkflow('backup'),
+      steps,
+      onEvent: (event) => void seen.push(event),
+    });
     return (await machine.run({ run }, { executionId: slot })) as Record<string, unknown>;
   };
   const notesOf = async (slot: string): Promise<Captured['notes']> => {
@@ -130,8 +141,8 @@ describe('identities of a deployed node', () => {
 
   test('from A to B and back to A make A current again', async () => {
     const world = deployed();
-    const a = identitiesDump('a');
-    const b = { ...a, keys: identitiesDump('b').keys };
+    const a = buildIdentitiesDump('a');
+    const b = { ...a, keys: buildIdentitiesDump('b').keys };
     const held: unknown[] = [];
     for (const [slot, dump] of Object.entries({ s1: a, s2: b, s3: a })) {
       world.validator.says = dump;
@@ -145,7 +156,7 @@ describe('identities of a deployed node', () => {
 
   test.each([
     ['an HTML page', '<html>maintenance</html>'],
-    ['identities without keys', { ...identitiesDump('a'), keys: [] }],
+    ['identities without keys', { ...buildIdentitiesDump('a'), keys: [] }],
   ])('are not stored anywhere when the validator answers with %s', async (_, says) => {
     const world = deployed();
     const placeholder = current(world);
@@ -191,8 +202,8 @@ describe('identities of a deployed node', () => {
   test('stay a candidate when the set is not sealed', async () => {
     const world = deployed();
     const placeholder = current(world);
-    world.readings['app'] = reading('app', 'seen', 99);
-    expect(await failureOf(world.backup('s1'))).toMatchObject({ name: 'OrderViolated' });
+    world.readings['app'] = buildReading('app', 'seen', 99);
+    expect(await captureRejection(world.backup('s1'))).toMatchObject({ name: 'OrderViolated' });
     expect(current(world)).toBe(placeholder);
     expect(world.secrets.labelsOf(SECRET)).toEqual(['AWSCURRENT', CANDIDATE]);
     Object.assign(world.readings, healthy);
@@ -202,7 +213,7 @@ describe('identities of a deployed node', () => {
 
   test('are in no state, receipt or event of the run', async () => {
     const world = deployed();
-    const dump = identitiesDump('a');
+    const dump = buildIdentitiesDump('a');
     world.validator.says = dump;
     const state = await world.backup('s1');
     const documents = [...world.vault.objects.values()].map((bytes) => Buffer.from(bytes).toString('latin1'));
@@ -229,7 +240,7 @@ describe('the promotion', () => {
     expect(await again()).toEqual({ promoted: [SECRET] });
     await world.backup('s2');
     const newest = current(world);
-    expect(await failureOf(again())).toMatchObject({ name: 'PromotionOvertaken' });
+    expect(await captureRejection(again())).toMatchObject({ name: 'PromotionOvertaken' });
     expect(current(world)).toBe(newest);
   });
 
@@ -243,11 +254,11 @@ describe('the promotion', () => {
     for (const key of [receipt, getManifestKey('toy-1', 1)]) {
       const bytes = world.vault.objects.get(key) ?? Buffer.alloc(0);
       world.vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('00:00.000Z', '00:01.000Z')));
-      const error = await failureOf(promoteAgain());
+      const error = await captureRejection(promoteAgain());
       expect(error).toMatchObject({ name: 'ChainDamaged' });
-      expect(said(error)).toContain(key);
+      expect(dumpError(error)).toContain(key);
       world.vault.objects.delete(key);
-      expect(await failureOf(promoteAgain())).toMatchObject({ name: 'ChainDamaged' });
+      expect(await captureRejection(promoteAgain())).toMatchObject({ name: 'ChainDamaged' });
       world.vault.objects.set(key, bytes);
     }
     expect(current(world)).toBe(before);

@@ -21,14 +21,14 @@ import { createRuntime, defineLocalStep } from '../../../src/features/backup/run
 import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { getReceiptKey } from '../../../src/vault/layout.ts';
-import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
+import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import type { StandIn } from '../../fakes/multichain/node.ts';
+import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { password, startOwner } from '../../support/multichain.ts';
-import { failureOf, said } from '../../support/said.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
-import { emitted } from '../../support/workflows.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const SECRET = 'ledgerhold/acme/master/keys';
@@ -44,7 +44,10 @@ const encryption: Encryption = {
 };
 
 /** The real steps of a stack for this node, over a vault and a Secrets Manager in memory. */
-function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => CaptureSource | undefined = (s) => s) {
+function deployed(
+  node: MockMultiChainNode,
+  spoil: (source: CaptureSource | undefined) => CaptureSource | undefined = (s) => s,
+) {
   const config = Config.parse({
     network: 'acme',
     vault: { folder: 'v' },
@@ -65,7 +68,7 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
   // As the Lambda reads them from its environment.
   const sources = CaptureSources.parse(JSON.parse(JSON.stringify(getCaptureSources(config))));
   const vault = new MemoryVault();
-  const secrets = fakeSecretsManager();
+  const secrets = createFakeSecretsManager();
   secrets.add(SECRET, PLACEHOLDER);
   secrets.mock.on(GetSecretValueCommand, { SecretId: ARN }).resolves({ SecretString: password });
   const clock = { now: () => new Date('2026-11-21T08:00:00Z') };
@@ -80,10 +83,10 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
   };
   const captures = createDeployedCaptures({
     ends: {},
-    sourceOf: (name, component) => createDeployedSource(spoil(sources[name]?.[component]), reach),
+    findSource: (name, component) => createDeployedSource(spoil(sources[name]?.[component]), reach),
   });
-  const { signer } = newKeys();
-  const ports = { vault, clock, signer, holderGone: () => false, lookupProtocol: getProtocol };
+  const { signer } = generateKeys();
+  const ports = { vault, clock, signer, isHolderGone: () => false, lookupProtocol: getProtocol };
   const promotePorts = {
     vault,
     promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version),
@@ -95,7 +98,11 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
   const seen: unknown[] = [];
   const backup = async () => {
     const run = { ...getBackupNodes(config)[0]?.run, slot: 's1', reason: 'manual', pollSeconds: 0 };
-    const machine = createRuntime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
+    const machine = createRuntime({
+      definition: loadBuiltWorkflow('backup'),
+      steps,
+      onEvent: (event) => void seen.push(event),
+    });
     return (await machine.run({ run }, { executionId: 's1' })) as Record<string, unknown>;
   };
   const receipt = async () =>
@@ -141,14 +148,14 @@ describe('the keys of a MultiChain node in a stack', () => {
       const { private: _, ...fetched } = source.fetched;
       return { fetched };
     };
-    expect(await failureOf(deployed(node, withoutPlace).backup())).toMatchObject({ name: 'OriginNotAllowed' });
+    expect(await captureRejection(deployed(node, withoutPlace).backup())).toMatchObject({ name: 'OriginNotAllowed' });
     expect(node.calls.size).toBe(0);
   });
 
   test('that a node does not give out end the run by the same name as on one machine', async () => {
     await using node = await startOwner(makeNetwork(1), { fixed: { dumpprivkey: 5 } });
-    const error = await failureOf(deployed(node).backup());
+    const error = await captureRejection(deployed(node).backup());
     expect(error).toMatchObject({ name: 'NotMultiChain' });
-    expect(said(error)).not.toContain(password);
+    expect(dumpError(error)).not.toContain(password);
   });
 });

@@ -12,7 +12,7 @@ import { type StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { extractDefinition } from '../../../lib/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { AnyStep } from '../../../src/core/step.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:validator-AbCdEf';
 const captures = {
@@ -49,12 +49,14 @@ beforeAll(() => {
 describe('the workflow', () => {
   test('that the build has written is the one that is deployed, whatever the config', () => {
     const deployed = extractDefinition(backup.workflow.stateMachine, backup.steps.all);
-    expect({ hint: 'if not: node --run build', definition: emitted('backup') }).toMatchObject({ definition: deployed });
-    expect(deployed).toEqual(emitted('backup'));
+    expect({ hint: 'if not: node --run build', definition: loadBuiltWorkflow('backup') }).toMatchObject({
+      definition: deployed,
+    });
+    expect(deployed).toEqual(loadBuiltWorkflow('backup'));
   });
 
   test('is valid to the validator of the language', () => {
-    const text = JSON.stringify(emitted('backup'));
+    const text = JSON.stringify(loadBuiltWorkflow('backup'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });
   });

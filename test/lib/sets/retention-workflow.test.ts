@@ -6,7 +6,7 @@ import { NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
-import { emitted } from '../../support/workflows.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const NODES = ['validator-1', 'validator-2', 'validator-3', 'besu-1', 'besu-2', 'besu-3'];
 const NOTHING = { expired: [], snapshots: [], busy: [], swept: 0, bytes: 0, damaged: [] };
@@ -27,7 +27,8 @@ function retention(fault: (node: string, times: number) => void = () => {}) {
       return NOTHING;
     }),
   };
-  const run = () => createRuntime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
+  const run = () =>
+    createRuntime({ definition: loadBuiltWorkflow('retention'), steps }).run({}, { executionId: 'exec-1' });
   return { calls, run, most: () => most };
 }
 

@@ -7,17 +7,17 @@ import type { LocalStep } from '../../../src/features/backup/runtime/local-step.
 import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { numbers } from '../../support/numbers.ts';
-import { seedsOf } from '../../support/seeds.ts';
-import { COMPONENTS, protocol, type SeededWorld, seededWorld } from '../../support/sets/seeded-world.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
-import { emitted } from '../../support/workflows.ts';
+import { createSeededRandom } from '../../support/numbers.ts';
+import { listSeeds } from '../../support/seeds.ts';
+import { COMPONENTS, createSeededFixture, protocol, type SeededFixture } from '../../support/sets/seeded-world.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** Each seed has at least three executions of the definition: faulty ones, the one that heals, and one more of its slot. */
-const seeds = seedsOf(500);
+const seeds = listSeeds(500);
 
-const definition = emitted('backup');
-const keys = newKeys();
+const definition = loadBuiltWorkflow('backup');
+const keys = generateKeys();
 const random = Math.random;
 
 beforeAll(() => {
@@ -49,7 +49,7 @@ const runOf = (slot: string): Run =>
 type Again = () => Promise<unknown>;
 
 /** The steps as every runtime has them; each call may be killed, and can be made again. */
-function backup({ ports, invoke }: SeededWorld, again: Again[]) {
+function backup({ ports, invoke }: SeededFixture, again: Again[]) {
   const mortal = ({ contract, run }: LocalStep): LocalStep => ({
     contract,
     run: async (input, signal) => {
@@ -81,7 +81,7 @@ async function passing<T>(done: Promise<T>): Promise<T> {
   return done;
 }
 
-async function execute(world: SeededWorld, slot: string, id: string, again: Again[] = []): Promise<string> {
+async function execute(world: SeededFixture, slot: string, id: string, again: Again[] = []): Promise<string> {
   counts.executions += 1;
   try {
     const state = (await backup(world, again).run({ run: runOf(slot) }, { executionId: id })) as Record<
@@ -98,11 +98,11 @@ async function execute(world: SeededWorld, slot: string, id: string, again: Agai
   }
 }
 
-const imageOf = ({ vault }: SeededWorld) =>
+const imageOf = ({ vault }: SeededFixture) =>
   [...vault.objects].map(([key, body]) => `${key} ${Buffer.from(body).toString('base64')}`).toSorted();
 
 /** Every manifest is proven, of one slot each, and cites nothing of another attempt. */
-async function holdLaws(world: SeededWorld): Promise<number> {
+async function holdLaws(world: SeededFixture): Promise<number> {
   expect(world.broken).toEqual([]);
   const options = { vault: world.vault, publicKeys: [keys.publicKey], lookupProtocol: () => protocol };
   const { status, sets, findings } = await verifyVault({ ...options, depth: 'bytes' });
@@ -122,10 +122,10 @@ async function holdLaws(world: SeededWorld): Promise<number> {
 }
 
 async function live(seed: number): Promise<void> {
-  const given = numbers(seed);
+  const given = createSeededRandom(seed);
   Math.random = given.next;
   jest.setSystemTime(new Date('2026-11-01T00:00:00Z'));
-  const world = seededWorld(given, keys, NodeName.parse('toy-1'));
+  const world = createSeededFixture(given, keys, NodeName.parse('toy-1'));
   const again: Again[] = [];
   const slot = '2026-11-01T00:00:00Z';
   for (let round = 0; round < 1 + given.below(3); round += 1) {
@@ -142,7 +142,7 @@ async function live(seed: number): Promise<void> {
 }
 
 /** Steps of runs that are long over are called again, with what they were given then. */
-async function redrive(world: SeededWorld, given: ReturnType<typeof numbers>, again: readonly Again[]) {
+async function redrive(world: SeededFixture, given: ReturnType<typeof createSeededRandom>, again: readonly Again[]) {
   for (const call of again.filter(() => given.chance(0.1))) {
     counts.redriven += 1;
     await call().catch(() => undefined);
@@ -151,7 +151,7 @@ async function redrive(world: SeededWorld, given: ReturnType<typeof numbers>, ag
 }
 
 /** Without faults the next slot is sealed; and whatever is sealed stays as it is when its slot is run again. */
-async function heal(world: SeededWorld, slot: string) {
+async function heal(world: SeededFixture, slot: string) {
   world.heal();
   jest.setSystemTime(Date.now() + 3_600_000);
   expect(await passing(execute(world, '2026-11-03T00:00:00Z', 'next'))).toBe('sealed');

@@ -14,15 +14,15 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
+import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { type Numbers, numbers } from '../../support/numbers.ts';
-import { soon } from '../../support/processes.ts';
-import { seedsOf } from '../../support/seeds.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { listSeeds } from '../../support/seeds.ts';
 
-const seeds = seedsOf(50);
+const seeds = listSeeds(50);
 
 const JOINER = 'bank-e';
 const MEMBERS = ['bank-a', 'bank-b', 'bank-c', 'bank-d'] as const;
@@ -31,14 +31,14 @@ const DOWN = ['bank-c', 'bank-d'] as const;
 const SHARED = /^(chain\/|keys\/|format\.json)/;
 
 /** A history by the real steps, and its objects run by run, in the order in which they were written. */
-let world: HistoryWorld;
+let world: HistoryFixture;
 const stages: (readonly [string, Uint8Array])[][] = [];
 beforeAll(async () => {
-  world = await historyWorld(8);
+  world = await createHistoryFixture(8);
   const { vault, node } = world;
   for (const slot of ['one', 'two', 'three', 'four']) {
     const before = new Set(vault.objects.keys());
-    if (stages.length > 0) node.chain = await grown(node.chain, node.chain.blocks.length, branch(6, 1));
+    if (stages.length > 0) node.chain = await extendChain(node.chain, node.chain.blocks.length, buildBranch(6, 1));
     await world.run(slot);
     stages.push([...vault.objects].filter(([key]) => !before.has(key)));
   }
@@ -87,13 +87,13 @@ const FAULTS: Readonly<Record<string, (path: string) => Promise<() => Promise<un
 
 class Run {
   readonly cwd: string;
-  readonly #random: Numbers;
+  readonly #random: SeededRandom;
   readonly #vault;
   readonly #registry;
   #stage = 0;
   killed = 0;
 
-  constructor(cwd: string, random: Numbers, hours = 0) {
+  constructor(cwd: string, random: SeededRandom, hours = 0) {
     this.cwd = cwd;
     this.#random = random;
     this.#vault = createFolderVault(join(cwd, 'vault'));
@@ -165,7 +165,7 @@ class Run {
     const begun = (await this.keysOf(there)).length;
     const some = begun + this.#random.below(Math.max(1, objects - begun));
     const look = async () => child.exitCode !== null || (await this.keysOf(there)).length > some || undefined;
-    await soon(look, 'a delivery that begins or ends');
+    await pollUntilDefined(look, 'a delivery that begins or ends');
     await sleep(this.#random.below(10));
     if (child.exitCode === null && child.kill('SIGKILL')) this.killed += 1;
   }
@@ -205,7 +205,7 @@ describe('delivery into folders, by a program that is killed', () => {
     const further = Array.from({ length: 4 * seeds.length }, (_, n) => seeds.length + n + 1);
     for (const [n, seed] of [...seeds, ...further].entries()) {
       if (n >= seeds.length && isEnough()) break;
-      const random = numbers(seed);
+      const random = createSeededRandom(seed);
       const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-deliver-'));
       await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
       await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });

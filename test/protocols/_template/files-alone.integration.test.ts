@@ -9,7 +9,7 @@ import type { TemplateNode } from '../../../src/protocols/_template/schema.ts';
 import type { SetLedger } from '../../../src/protocols/ledger.ts';
 import { defineSetNodeSchema, OptionalComponents } from '../../../src/protocols/node-schema.ts';
 import { ServiceUrl } from '../../../src/protocols/values.ts';
-import { cliWith } from '../../support/cli/with-ledger.ts';
+import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 
 const { keys } = templateOrdering.roles;
@@ -23,11 +23,11 @@ const KEYS = JSON.stringify({ result: { node: 'node-1', keys: ['one'] } });
 
 let cwd = '';
 let rpc: Loopback;
-let run: Awaited<ReturnType<typeof cliWith>>;
+let run: Awaited<ReturnType<typeof loadCliWithLedger>>;
 const cli = async (...args: string[]) => (await run([...args, '--json'], { cwd })).json();
 
 beforeAll(async () => {
-  run = await cliWith(files);
+  run = await loadCliWithLedger(files);
   rpc = await serve((_, response) => void response.end(KEYS));
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-files-'));
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
-import { cliWith } from '../../support/cli/with-ledger.ts';
+import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 
 const config = (more = '') => `network: acme
 vault: { folder: ./vault }
@@ -21,10 +21,10 @@ nodes:
 ${more}`;
 
 let cwd = '';
-let run: Awaited<ReturnType<typeof cliWith>>;
+let run: Awaited<ReturnType<typeof loadCliWithLedger>>;
 
 beforeAll(async () => {
-  run = await cliWith(templateLedger);
+  run = await loadCliWithLedger(templateLedger);
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-template-'));
   await createKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), config());

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
-import { cliWith } from '../../support/cli/with-ledger.ts';
+import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const KEYS = { result: { node: 'node-1', keys: ['one', 'two'] } };
 
@@ -16,16 +16,16 @@ describeWithPostgres('a ledger that only its own folder knows', () => {
   let cwd = '';
   let postgres: ThrowawayPostgres;
   let rpc: Loopback;
-  let run: Awaited<ReturnType<typeof cliWith>>;
+  let run: Awaited<ReturnType<typeof loadCliWithLedger>>;
   const cli = async (...args: string[]) => (await run([...args, '--json'], { cwd })).json();
   const sql = async (database: string, ...statements: string[]) => {
-    const client = await connectTo(postgres.url(database));
+    const client = await connectPostgres(postgres.url(database));
     for (const statement of statements) await client.query(statement);
     await client.end();
   };
 
   beforeAll(async () => {
-    run = await cliWith(templateLedger);
+    run = await loadCliWithLedger(templateLedger);
     rpc = await serve((_, response) => void response.end(JSON.stringify(KEYS)));
     postgres = await startThrowawayPostgres();
     await sql('postgres', 'CREATE DATABASE node', 'CREATE DATABASE indexer');
@@ -71,7 +71,7 @@ nodes:
     await sql('node', 'DELETE FROM blocks');
     expect(await cli('restore', 'plan', '--out', 'plan.json')).toMatchObject({ code: 'PLANNED' });
     expect(await cli('restore', 'apply', 'plan.json', '--fenced')).toMatchObject({ code: 'RESTORED' });
-    const client = await connectTo(postgres.url('node'));
+    const client = await connectPostgres(postgres.url('node'));
     const { rows } = await client.query('SELECT max(number) FROM blocks');
     await client.end();
     expect(rows).toEqual([{ max: '12' }]);

@@ -2,11 +2,11 @@ import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { template } from '../../../src/protocols/_template/template.ts';
 import { behavesLikeALedger } from '../../conformance/behaves-like-a-ledger.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
-import { rows } from '../../support/sets/canton-facts.ts';
+import { buildRows } from '../../support/sets/canton-facts.ts';
 
 behavesLikeAProtocol(template, {
-  node: { blocks: rows({ number: '12' }), indexer_cursor: [] },
-  indexer: { blocks: [], indexer_cursor: rows({ block: '11' }) },
+  node: { blocks: buildRows({ number: '12' }), indexer_cursor: [] },
+  indexer: { blocks: [], indexer_cursor: buildRows({ block: '11' }) },
 });
 
 behavesLikeALedger(templateLedger, {

@@ -10,10 +10,10 @@ import type { Login } from '../../../src/protocols/login.ts';
 import {
   addParty,
   addUser,
-  emptyParticipant,
+  buildPartyId,
+  createEmptyParticipant,
   type LedgerApiOptions,
-  type LedgerApiStandIn,
-  partyId,
+  type MockLedgerApi,
   startLedgerApi,
 } from '../../fakes/canton/ledger-api.ts';
 import { serve } from '../../support/loopback.ts';
@@ -32,12 +32,12 @@ const noPause = { pause: async () => {}, random: () => 0 };
 const apiOf = (origin: string): LedgerApi =>
   createLedgerApi({ ledgerApi: `${origin}/`, auth: undefined }, ports, noPause);
 
-const state = emptyParticipant();
+const state = createEmptyParticipant();
 for (let n = 0; n < 25; n += 1) addUser(state, `user ${n}/a?b`);
-for (let n = 0; n < 25; n += 1) addParty(state, partyId(`p${n}`), n % 5 > 0, n % 5 === 1 ? 'partner' : '');
+for (let n = 0; n < 25; n += 1) addParty(state, buildPartyId(`p${n}`), n % 5 > 0, n % 5 === 1 ? 'partner' : '');
 state.providers.set('partner', { identityProviderId: 'partner', issuer: 'https://partner.example' });
 
-const started: LedgerApiStandIn[] = [];
+const started: MockLedgerApi[] = [];
 const start = async (options: LedgerApiOptions) => {
   const server = await startLedgerApi(state, { pageSize: 10, ...options });
   started.push(server);

@@ -11,10 +11,10 @@ import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.
 import {
   addParty,
   addUser,
-  canActAs,
-  emptyParticipant,
-  type LedgerApiStandIn,
-  partyId,
+  buildActAsRight,
+  buildPartyId,
+  createEmptyParticipant,
+  type MockLedgerApi,
   startLedgerApi,
 } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -29,12 +29,12 @@ behavesLikeALedger(cantonUsersLedger, {
 
 let cwd = '';
 let recipient = '';
-let participant: LedgerApiStandIn;
+let participant: MockLedgerApi;
 /** What the first backup said. */
 let sealed: Record<string, unknown> = {};
-const alice = partyId('alice');
-const bob = partyId('bob');
-const external = partyId('external', `1220${'ef'.repeat(32)}`);
+const alice = buildPartyId('alice');
+const bob = buildPartyId('bob');
+const external = buildPartyId('external', `1220${'ef'.repeat(32)}`);
 const config = (ledgerApi: string) => `network: acme
 vault: { folder: ./vault }
 encryption: { recipients: [${recipient}] }
@@ -51,12 +51,12 @@ beforeAll(async () => {
   const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   recipient = age.recipient;
-  participant = await startLedgerApi(emptyParticipant(), { pageSize: 2 });
+  participant = await startLedgerApi(createEmptyParticipant(), { pageSize: 2 });
   const { state } = participant;
   for (const party of [alice, bob, external]) addParty(state, party);
-  for (const n of [1, 2, 3]) addParty(state, partyId(`stranger-${n}`), false);
-  addUser(state, 'alice', [canActAs(alice)], { primaryParty: alice });
-  addUser(state, 'bob@example.com', [canActAs(bob), { kind: { ParticipantAdmin: { value: {} } } }]);
+  for (const n of [1, 2, 3]) addParty(state, buildPartyId(`stranger-${n}`), false);
+  addUser(state, 'alice', [buildActAsRight(alice)], { primaryParty: alice });
+  addUser(state, 'bob@example.com', [buildActAsRight(bob), { kind: { ParticipantAdmin: { value: {} } } }]);
   addUser(state, 'idle', [], { isDeactivated: true });
   state.providers.set('partner', {
     identityProviderId: 'partner',
@@ -92,7 +92,7 @@ describe('the users of a participant', () => {
 });
 
 describe('a participant that was restored to a time before them', () => {
-  let restored = emptyParticipant();
+  let restored = createEmptyParticipant();
   const usersRestore = (...args: string[]) => [
     'restore',
     'users',
@@ -102,13 +102,13 @@ describe('a participant that was restored to a time before them', () => {
     'identity.txt',
     ...args,
   ];
-  let fresh: LedgerApiStandIn;
+  let fresh: MockLedgerApi;
   let fault: (method: string, path: string) => number | undefined = () => undefined;
   beforeEach(async () => {
-    restored = emptyParticipant();
+    restored = createEmptyParticipant();
     fresh = await startLedgerApi(restored, { pageSize: 2, fault: (method, path) => fault(method, path) });
     addUser(restored, 'alice', [], { primaryParty: alice });
-    addUser(restored, 'mallory', [canActAs(alice)]);
+    addUser(restored, 'mallory', [buildActAsRight(alice)]);
     restored.times = [
       { synchronizerId: restored.synchronizers[0]?.synchronizerId ?? '', recordTime: '2026-11-20T00:00:00Z' },
     ];
@@ -152,7 +152,7 @@ describe('a participant that was restored to a time before them', () => {
     expect(await json(...usersRestore())).toMatchObject({ code: 'USERS_RESTORED', failed: [] });
     const { state } = participant;
     for (const id of ['alice', 'bob@example.com', 'idle']) expect(restored.users.get(id)).toEqual(state.users.get(id));
-    expect(restored.users.get('mallory')?.rights).toEqual([canActAs(alice)]);
+    expect(restored.users.get('mallory')?.rights).toEqual([buildActAsRight(alice)]);
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
     expect([...restored.providers.keys()]).toEqual(['partner']);
   });
@@ -190,7 +190,7 @@ describe('a participant that was restored to a time before them', () => {
   });
 
   test('is refused if it is another participant', async () => {
-    await using other = await startLedgerApi({ ...emptyParticipant(), id: partyId('other') });
+    await using other = await startLedgerApi({ ...createEmptyParticipant(), id: buildPartyId('other') });
     await writeFile(join(cwd, 'other.yaml'), config(other.origin));
     const ended = await cli('restore', 'users', '--config', 'other.yaml', '--identity', 'identity.txt', '--json');
     expect([ended.exit, ended.json()]).toMatchObject([5, { code: 'OTHER_PARTICIPANT' }]);
@@ -198,7 +198,7 @@ describe('a participant that was restored to a time before them', () => {
 });
 
 describe('the deduplication of a restored participant', () => {
-  const [global] = emptyParticipant().synchronizers;
+  const [global] = createEmptyParticipant().synchronizers;
   const at = (recordTime: string) => [{ synchronizerId: global?.synchronizerId ?? '', recordTime }];
   const awaiting = ['restore', 'await-dedup', '--stopped', '2026-11-21T08:00:00Z'];
   afterEach(() => {

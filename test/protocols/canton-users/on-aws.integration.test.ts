@@ -10,7 +10,7 @@ import {
 } from '../../../src/protocols/canton-users/on-aws.ts';
 import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 
 const arn = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledger-api';
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
@@ -28,7 +28,7 @@ test('a Lambda logs in and captures the users, with what the config says', async
   await using participant = await startLedgerApi(undefined, { admin: 'admin' });
   const forms: string[] = [];
   await using tokens = await serve(async (request, response) => {
-    forms.push(await bodyOf(request));
+    forms.push(await readRequestBody(request));
     response.setHeader('content-type', 'application/json');
     response.end('{"access_token":"admin","token_type":"Bearer","expires_in":60}');
   });

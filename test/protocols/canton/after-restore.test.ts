@@ -24,7 +24,7 @@ describe('commands are safe again after two waits', () => {
       Object.entries(tables).map(([name, rows]) => [name, [{ schema: 'public', status: 'rows', rows }]]),
     );
   const reached = (id: string, tables: Readonly<Record<string, FactRow[]>>) =>
-    deduplicationWaits.find((each) => each.id === id)?.reached(facts(tables));
+    deduplicationWaits.find((each) => each.id === id)?.readProgress(facts(tables));
 
   test('the ledger has got past the stop', () => {
     const rows = [{ synchronizer_id: '3', record_time: '1795245949660855' }];

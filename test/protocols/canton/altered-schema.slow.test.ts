@@ -9,7 +9,7 @@ import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { CANTON_ROLES, type CantonRole, recordedFacts } from '../../support/sets/canton-facts.ts';
+import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const inFixtures = fixtures === undefined ? describe.skip : describe;
@@ -37,7 +37,7 @@ describeWithPostgres('databases of a recorded network, restored', () => {
     afterAll(() => server?.stop());
 
     test.each(CANTON_ROLES)('the %s answers by SQL as its dump does', async (role) => {
-      expect(await facts(role)).toEqual(recordedFacts('a')[role]);
+      expect(await facts(role)).toEqual(loadRecordedFacts('a')[role]);
     });
 
     test.each<[CantonRole, string, string]>([

@@ -3,21 +3,27 @@ import type { Facts } from '../../../src/core/sets/facts.ts';
 import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
-import { CANTON_ROLES, inSchema, ledgerFacts, recordedFacts, rows } from '../../support/sets/canton-facts.ts';
+import {
+  buildLedgerFacts,
+  buildRows,
+  buildSchemaRows,
+  CANTON_ROLES,
+  loadRecordedFacts,
+} from '../../support/sets/canton-facts.ts';
 
-const { participant, mediator, sequencer } = recordedFacts('a');
-const empty: Facts = Object.fromEntries(canton.positions.queries.map(({ as, table }) => [as ?? table, rows()]));
-const orderer: Facts = { ...empty, ord_metadata_output_blocks: rows({ block_number: '231' }) };
+const { participant, mediator, sequencer } = loadRecordedFacts('a');
+const empty: Facts = Object.fromEntries(canton.positions.queries.map(({ as, table }) => [as ?? table, buildRows()]));
+const orderer: Facts = { ...empty, ord_metadata_output_blocks: buildRows({ block_number: '231' }) };
 const app: Facts = {
   ...Object.fromEntries(Object.keys(empty).map((table) => [table, []])),
-  store_last_ingested_offsets: rows({ migration_id: '0', last_ingested_offset: '0000000000000000e0' }),
+  store_last_ingested_offsets: buildRows({ migration_id: '0', last_ingested_offset: '0000000000000000e0' }),
 };
 const read = (role: string, facts: Facts) => canton.positions.read(role, facts);
 
 behavesLikeAProtocol(canton, { app, participant, mediator, sequencer, cantonbft: orderer });
 
 function verdictOf(set: 'a' | 'b') {
-  const facts = recordedFacts(set);
+  const facts = loadRecordedFacts(set);
   const readings = CANTON_ROLES.flatMap((role) => {
     const reading = read(role, facts[role]);
     return reading.status === 'refused' ? [] : [{ component: role, role, reading }];
@@ -58,7 +64,7 @@ describe('a recorded network', () => {
   });
 
   test('says who each node is', () => {
-    const identities = CANTON_ROLES.map((role) => read(role, recordedFacts('a')[role])).map((reading) =>
+    const identities = CANTON_ROLES.map((role) => read(role, loadRecordedFacts('a')[role])).map((reading) =>
       reading.status === 'known' ? reading.identity?.replace(/::1220[0-9a-f]{64}$/, '') : reading.status,
     );
     expect(identities).toEqual(['PAR::participant1', 'MED::mediator1', 'SEQ::sequencer1']);
@@ -86,7 +92,7 @@ describe('which database it is', () => {
   });
 
   test('rows of two roles are doubt', () => {
-    const both = { ...participant, med_response_aggregations: rows({ request_id: '1' }) };
+    const both = { ...participant, med_response_aggregations: buildRows({ request_id: '1' }) };
     expect(read('participant', both)).toEqual({
       status: 'unknown',
       reason: 'the database has rows of a participant and of a mediator',
@@ -100,7 +106,11 @@ describe('which database it is', () => {
 
 describe('a position', () => {
   test('of a sequencer without blocks is its watermark', () => {
-    const facts = { ...sequencer, seq_block_height: rows(), 'seq_block_height.height': rows({ height: null }) };
+    const facts = {
+      ...sequencer,
+      seq_block_height: buildRows(),
+      'seq_block_height.height': buildRows({ height: null }),
+    };
     expect(read('sequencer', facts)).toMatchObject({
       status: 'known',
       counters: [{ name: 'position', value: '1795245951542327', source: 'sequencer_watermarks.watermark_ts' }],
@@ -108,14 +118,14 @@ describe('a position', () => {
   });
 
   const instances = (...all: [watermark: string, isOnline: string][]) => ({
-    sequencer_watermarks: rows({
+    sequencer_watermarks: buildRows({
       watermark_ts:
         all
           .map(([at]) => at)
           .sort()
           .at(-1) ?? null,
     }),
-    'sequencer_watermarks.sequencer_online': rows(
+    'sequencer_watermarks.sequencer_online': buildRows(
       ...all.map(([watermark_ts, sequencer_online]) => ({ watermark_ts, sequencer_online })),
     ),
   });
@@ -129,14 +139,14 @@ describe('a position', () => {
     ['the largest one after a clean stop', instances(['190', 'f'], ['180', 'f']), '190'],
     ['its newest block, where nothing is behind it', instances(['1795245951542327', 't']), '1795245951542327'],
   ])('of a sequencer is %s', (_, facts, value) => {
-    const blocks = value === '190' ? { seq_block_height: rows() } : {};
+    const blocks = value === '190' ? { seq_block_height: buildRows() } : {};
     const counters = expect.arrayContaining([expect.objectContaining({ name: 'position', value })]);
     expect(read('sequencer', { ...sequencer, ...blocks, ...facts })).toMatchObject({ status: 'known', counters });
   });
 
   test('is unknown where a synchronizer has no name, two names are one, or nothing tells which it is', () => {
-    const strings = (...ids: string[]) => rows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
-    const events = rows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
+    const strings = (...ids: string[]) => buildRows(...ids.map((id) => ({ id, string: 'sync::1220ab::35-0' })));
+    const events = buildRows({ physical_synchronizer_idx: '2', ts: '5' }, { physical_synchronizer_idx: '3', ts: '6' });
     const unclear = (facts: Facts, reason: string) =>
       expect(read('participant', { ...participant, ...facts })).toMatchObject({ status: 'unknown', reason });
     unclear({ common_static_strings: strings('1') }, 'common_static_strings has no name for synchronizer 2');
@@ -144,29 +154,32 @@ describe('a position', () => {
       { common_static_strings: strings('2', '3'), common_sequenced_events: events },
       'common_sequenced_events counts events of sync::1220ab::35-0 twice',
     );
-    expect(read('sequencer', { ...sequencer, sequencer_synchronizer_configuration: rows() })).toMatchObject({
+    expect(read('sequencer', { ...sequencer, sequencer_synchronizer_configuration: buildRows() })).toMatchObject({
       status: 'unknown',
       reason: 'table sequencer_synchronizer_configuration is empty',
     });
   });
 
   test('that is no number is named, and so are two schemas that disagree', () => {
-    expect(read('participant', ledgerFacts('12e3'))).toMatchObject({
+    expect(read('participant', buildLedgerFacts('12e3'))).toMatchObject({
       status: 'unknown',
       reason: 'lapi_parameters.ledger_end is "12e3", not a whole number',
     });
-    const mine = ledgerFacts('7')['lapi_parameters'] ?? [];
-    const other = ledgerFacts('8')['lapi_parameters'] ?? [];
-    const elsewhere = inSchema('old', ...other.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])));
-    expect(read('participant', ledgerFacts('7', { lapi_parameters: [...mine, ...elsewhere] }))).toMatchObject({
+    const mine = buildLedgerFacts('7')['lapi_parameters'] ?? [];
+    const other = buildLedgerFacts('8')['lapi_parameters'] ?? [];
+    const elsewhere = buildSchemaRows(
+      'old',
+      ...other.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])),
+    );
+    expect(read('participant', buildLedgerFacts('7', { lapi_parameters: [...mine, ...elsewhere] }))).toMatchObject({
       status: 'unknown',
       reason: 'schemas public and old disagree about lapi_parameters',
     });
   });
 
   test('of a participant that is another node than its database says is unknown', () => {
-    const facts = ledgerFacts('7', {
-      common_node_id: rows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
+    const facts = buildLedgerFacts('7', {
+      common_node_id: buildRows({ identifier: 'other', namespace: `1220${'ab'.repeat(32)}` }),
     });
     expect(read('participant', facts)).toMatchObject({
       status: 'unknown',

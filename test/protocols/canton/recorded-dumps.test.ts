@@ -5,7 +5,7 @@ import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
-import { CANTON_ROLES, type CantonRole, recordedFacts } from '../../support/sets/canton-facts.ts';
+import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const folder = join(fixtures ?? '', 'canton');
@@ -56,7 +56,7 @@ whenRecorded(
 
     test.each(['a', 'b'] as const)('the facts that lie beside the tests are those of set %s', async (set) => {
       const facts = await Promise.all(CANTON_ROLES.map(async (role) => [role, await factsOf(`${set}-${role}.dump`)]));
-      expect(Object.fromEntries(facts)).toEqual(recordedFacts(set));
+      expect(Object.fromEntries(facts)).toEqual(loadRecordedFacts(set));
     });
 
     test("a validator's empty schema is unknown as an app, and no participant at all", async () => {

@@ -6,11 +6,11 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import {
-  appFacts,
-  ledgerFacts,
-  offsetText,
-  recordedFacts,
-  rows,
+  buildAppFacts,
+  buildLedgerFacts,
+  buildRows,
+  formatStoreOffset,
+  loadRecordedFacts,
   VALIDATOR_ID,
 } from '../../support/sets/canton-facts.ts';
 
@@ -40,14 +40,17 @@ const judgeAsDumps = (...readings: KnownReading[]) =>
   );
 
 const descriptor = (participant: string) =>
-  rows({ descriptor: `{"name": "DbValidatorStore", "participant": "${participant}"}` });
-const app = (offset: bigint, more: Facts = {}): Facts => ({ ...appFacts(['0', offsetText(offset)]), ...more });
+  buildRows({ descriptor: `{"name": "DbValidatorStore", "participant": "${participant}"}` });
+const app = (offset: bigint, more: Facts = {}): Facts => ({
+  ...buildAppFacts(['0', formatStoreOffset(offset)]),
+  ...more,
+});
 
 describe('an app', () => {
-  const participant = read('participant', ledgerFacts('500'), splice);
+  const participant = read('participant', buildLedgerFacts('500'), splice);
 
   test.each<[string, (id: string) => Facts]>([
-    ['its history', (id) => ({ update_history_descriptors: rows({ participant_id: id, id: '1' }) })],
+    ['its history', (id) => ({ update_history_descriptors: buildRows({ participant_id: id, id: '1' }) })],
     ['its stores', (id) => ({ store_descriptors: descriptor(id) })],
     [
       'one of very many stores',
@@ -69,7 +72,7 @@ describe('an app', () => {
 
   test('is compared with its own participant alone among several dumps', () => {
     const own = read('app', app(200n, { store_descriptors: descriptor(VALIDATOR_ID) }));
-    const behind = { ...read('participant', ledgerFacts('100'), splice), identity: OTHER_ID };
+    const behind = { ...read('participant', buildLedgerFacts('100'), splice), identity: OTHER_ID };
     expect(judgeAsDumps(own, participant, behind)).toMatchObject({
       status: 'proven',
       comparisons: [{ difference: '-300' }],
@@ -79,9 +82,9 @@ describe('an app', () => {
 
   test('can continue from the last pruned offset, and not from an earlier one', () => {
     const bound = {
-      'lapi_parameters.participant_pruned_up_to_inclusive': rows({ participant_pruned_up_to_inclusive: '400' }),
+      'lapi_parameters.participant_pruned_up_to_inclusive': buildRows({ participant_pruned_up_to_inclusive: '400' }),
     };
-    const pruned = read('participant', ledgerFacts('500', bound), splice);
+    const pruned = read('participant', buildLedgerFacts('500', bound), splice);
     expect(judgeReadings(canton, read('app', app(400n)), pruned).status).toBe('proven');
     expect(judgeReadings(canton, read('app', app(399n)), pruned)).toMatchObject({
       status: 'unknown',
@@ -95,11 +98,11 @@ describe('an app', () => {
 });
 
 describe('the recorded sequencer', () => {
-  const facts = recordedFacts('a');
+  const facts = loadRecordedFacts('a');
   const participant = read('participant', facts.participant);
   const newest = BigInt(participant.counters.find(({ name }) => name === 'sequenced-ts')?.value ?? '');
   const prunedTo = (ts: bigint) =>
-    read('sequencer', { ...facts.sequencer, sequencer_lower_bound: rows({ ts: String(ts) }) });
+    read('sequencer', { ...facts.sequencer, sequencer_lower_bound: buildRows({ ts: String(ts) }) });
 
   test('lists its members without itself, and has pruned nothing', () => {
     const { members, peers, servesFrom } = read('sequencer', facts.sequencer);
@@ -110,7 +113,7 @@ describe('the recorded sequencer', () => {
   });
 
   test('lists other sequencers apart, and no disabled member', () => {
-    const members = rows(
+    const members = buildRows(
       { member: 'SEQ::b', enabled: 't' },
       { member: 'PAR::a', enabled: 't' },
       { member: 'PAR::b', enabled: 'f' },

@@ -4,26 +4,26 @@ import fc from 'fast-check';
 import { createKeccak256, type Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 import {
-  ibft2Seal,
-  ibftSeal,
-  plainSeal,
-  qbftSeal,
+  buildIbft2Seal,
+  buildIbftSeal,
+  buildPlainSeal,
+  buildQbftSeal,
+  buildToyChain,
+  buildToyTransactions,
   type Seal,
   type ToyBlock,
   type ToyChain,
-  toyChain,
-  toyTransactions,
 } from '../../support/chain/writer.ts';
 
 const ommer = RLP.decode(RLP.encode([1, 2, 3]));
 /** Every form that a block has: no body, transactions of each form, ommers, withdrawals, later fields. */
 const BLOCKS: readonly ToyBlock[] = [
   {},
-  { transactions: toyTransactions(5) },
+  { transactions: buildToyTransactions(5) },
   { ommers: [ommer] },
-  { transactions: toyTransactions(40), withdrawals: [[1, 2, new Uint8Array(20), 3]] },
+  { transactions: buildToyTransactions(40), withdrawals: [[1, 2, new Uint8Array(20), 3]] },
   { withdrawals: [], fields: [1, 2, new Uint8Array(32), new Uint8Array(32)] },
-  { transactions: toyTransactions(1) },
+  { transactions: buildToyTransactions(1) },
 ];
 
 let keccak: Keccak;
@@ -31,7 +31,7 @@ let chain: ToyChain;
 let file: Buffer;
 beforeAll(async () => {
   keccak = await createKeccak256();
-  chain = await toyChain(BLOCKS);
+  chain = await buildToyChain(BLOCKS);
   file = Buffer.concat(chain.blocks);
 });
 
@@ -86,7 +86,7 @@ describe('a file of blocks', () => {
   });
 
   test('with a block of another chain between is broken there and behind it', async () => {
-    const other = await toyChain(BLOCKS.map((block, at) => (at === 1 ? { ...block, fields: [9] } : block)));
+    const other = await buildToyChain(BLOCKS.map((block, at) => (at === 1 ? { ...block, fields: [9] } : block)));
     const { problems } = verify(...chain.blocks.map((block, at) => (at === 3 ? (other.blocks[3] ?? block) : block)));
     expect(problems).toEqual([
       {
@@ -131,7 +131,7 @@ describe('a file of blocks', () => {
   });
 
   test('keeps items of blocks that nobody knows yet, and says how many were not checked', async () => {
-    const { blocks } = await toyChain([{}, { withdrawals: [], more: [[1, 2], Uint8Array.of(3)] }]);
+    const { blocks } = await buildToyChain([{}, { withdrawals: [], more: [[1, 2], Uint8Array.of(3)] }]);
     expect(verify(...blocks)).toMatchObject({ blocks: 2, unchecked: 2, problems: [] });
   });
 
@@ -142,14 +142,14 @@ describe('a file of blocks', () => {
 });
 
 const SEALS: readonly (readonly [string, (n: number) => Seal])[] = [
-  ['ibft', () => ibftSeal()],
-  ['qbft', (n) => qbftSeal(n % 2 === 0 ? undefined : Uint8Array.of(n))],
-  ['ibft2', () => ibft2Seal()],
+  ['ibft', () => buildIbftSeal()],
+  ['qbft', (n) => buildQbftSeal(n % 2 === 0 ? undefined : Uint8Array.of(n))],
+  ['ibft2', () => buildIbft2Seal()],
 ];
 
 describe('a chain of the Istanbul family', () => {
   test.each(SEALS)('of %s is proven by the rule that its headers tell', async (rule, seal) => {
-    const { blocks, hashes } = await toyChain(
+    const { blocks, hashes } = await buildToyChain(
       BLOCKS.map((block, n) => ({ ...block, ...(n > 0 && { seal: seal(n) }) })),
     );
     const { problems, rules, last } = verify(...blocks);
@@ -161,32 +161,36 @@ describe('a chain of the Istanbul family', () => {
   });
 
   test('may change its rule from block to block', async () => {
-    const seals = [undefined, ibftSeal(), ibftSeal(), qbftSeal(), ibft2Seal(), undefined];
+    const seals = [undefined, buildIbftSeal(), buildIbftSeal(), buildQbftSeal(), buildIbft2Seal(), undefined];
     const blocks = BLOCKS.map((block, at) => ({ ...block, ...(seals[at] && { seal: seals[at] }) }));
-    const { problems, rules } = verify(...(await toyChain(blocks)).blocks);
+    const { problems, rules } = verify(...(await buildToyChain(blocks)).blocks);
     expect({ problems, rules }).toEqual({ problems: [], rules: { keccak: 2, ibft: 2, qbft: 1, ibft2: 1 } });
   });
 
   test('may have a genesis that is hashed as it lies, or without its seals', async () => {
-    const sealed = qbftSeal();
+    const sealed = buildQbftSeal();
     for (const genesis of [sealed, { ...sealed, hashed: sealed.extra }]) {
-      const { blocks, hashes } = await toyChain([{ seal: genesis }, { seal: qbftSeal() }]);
+      const { blocks, hashes } = await buildToyChain([{ seal: genesis }, { seal: buildQbftSeal() }]);
       expect(verify(...blocks)).toMatchObject({ problems: [], first: { hash: hashes[0] } });
     }
   });
 
   test('is one with a round of four bytes in QBFT, if the next block says so', async () => {
-    const { blocks } = await toyChain([{}, { seal: qbftSeal(Uint8Array.of(1, 0, 0, 0)) }, { seal: qbftSeal() }]);
+    const { blocks } = await buildToyChain([
+      {},
+      { seal: buildQbftSeal(Uint8Array.of(1, 0, 0, 0)) },
+      { seal: buildQbftSeal() },
+    ]);
     expect(verify(...blocks)).toMatchObject({ problems: [], rules: { keccak: 1, qbft: 2 } });
   });
 
   test('is unknown, neither proven nor broken, where its extra data is of no form that is known', async () => {
-    const strange = { ...qbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
-    const { blocks } = await toyChain([{}, { seal: strange }, {}]);
+    const strange = { ...buildQbftSeal(), extra: RLP.encode([new Uint8Array(32), [], [], 1, [], 6]) };
+    const { blocks } = await buildToyChain([{}, { seal: strange }, {}]);
     expect(verify(...blocks).problems).toMatchObject([{ error: 'HashRuleUnclear', block: 2 }]);
-    const trailing = { ...ibftSeal(), extra: Buffer.concat([ibftSeal().extra, Uint8Array.of(1, 2, 3)]) };
+    const trailing = { ...buildIbftSeal(), extra: Buffer.concat([buildIbftSeal().extra, Uint8Array.of(1, 2, 3)]) };
     // GoQuorum hashes such a header as it lies; then the next block says so.
-    const plain = await toyChain([{}, { seal: { ...trailing, hashed: trailing.extra } }, {}]);
+    const plain = await buildToyChain([{}, { seal: { ...trailing, hashed: trailing.extra } }, {}]);
     expect(verify(...plain.blocks).problems).toEqual([]);
   });
 });
@@ -197,7 +201,7 @@ describe('one flipped bit', () => {
     const ranges: [number, number][] = [];
     let start = 0;
     for (const [n, block] of blocks.entries()) {
-      const { extra, loose } = seals[n] ?? plainSeal();
+      const { extra, loose } = seals[n] ?? buildPlainSeal();
       const end = start + Buffer.from(block).indexOf(extra) + extra.length;
       ranges.push(n === blocks.length - 1 ? [start, start + block.length] : [end - loose, end]);
       start += block.length;
@@ -209,7 +213,9 @@ describe('one flipped bit', () => {
     'anywhere in a chain of %s, but for round and seals and the last header, is found',
     async (_rule, seal) => {
       const seals = BLOCKS.map((_, n) => (n === 0 ? undefined : seal?.(n)));
-      const { blocks } = await toyChain(BLOCKS.map((block, n) => ({ ...block, ...(seals[n] && { seal: seals[n] }) })));
+      const { blocks } = await buildToyChain(
+        BLOCKS.map((block, n) => ({ ...block, ...(seals[n] && { seal: seals[n] }) })),
+      );
       const bytes = Buffer.concat(blocks);
       const isLoose = looseBytes(blocks, seals);
       const committed = fc.nat(bytes.length - 1).filter((at) => !isLoose(at));
@@ -224,16 +230,16 @@ describe('one flipped bit', () => {
 
   // Its list would be hashed as the string that it was.
   test('that makes extra data a list is found', async () => {
-    const seal = ibftSeal();
-    const { blocks } = await toyChain([{}, { seal }, { seal }]);
+    const seal = buildIbftSeal();
+    const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) - 3;
     const { problems } = verifyBytes(flip(Buffer.concat(blocks), at, 6), keccak);
     expect(problems).toMatchObject([{ error: 'BlockDamaged', text: 'field 13 of its header is a list', block: 1 }]);
   });
 
   test('within a committed seal is not: each validator has others', async () => {
-    const seal = qbftSeal();
-    const { blocks } = await toyChain([{}, { seal }, { seal }]);
+    const seal = buildQbftSeal();
+    const { blocks } = await buildToyChain([{}, { seal }, { seal }]);
     const at = (blocks[0]?.length ?? 0) + Buffer.from(blocks[1] ?? file).indexOf(seal.extra) + seal.extra.length - 10;
     expect(verifyBytes(flip(Buffer.concat(blocks), at, 3), keccak).problems).toEqual([]);
   });

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { type ExpectedRange, verifyBlockStream } from '../../../src/protocols/ethereum/export-range.ts';
-import { branch } from '../../support/chain/toy-network.ts';
-import { type ToyChain, toyChain } from '../../support/chain/writer.ts';
+import { buildBranch } from '../../support/chain/toy-network.ts';
+import { buildToyChain, type ToyChain } from '../../support/chain/writer.ts';
 
 let chain: ToyChain;
 beforeAll(async () => {
-  chain = await toyChain(branch(10, 1));
+  chain = await buildToyChain(buildBranch(10, 1));
 });
 
 const other = `0x${'9'.repeat(64)}`;
@@ -15,10 +15,10 @@ const other = `0x${'9'.repeat(64)}`;
 async function through(changes: Partial<ExpectedRange> = {}, blocks = chain.blocks.slice(2, 6)) {
   const { hashes } = chain;
   const expected = { start: 2, end: 5, parentHash: hashes[1], endHash: hashes[5] ?? '', ...changes };
-  const { bytes, getVerifiedRange: proven } = verifyBlockStream(each(blocks), expected, await createKeccak256());
+  const { bytes, getVerifiedRange } = verifyBlockStream(each(blocks), expected, await createKeccak256());
   const pieces: Uint8Array[] = [];
   for await (const piece of bytes) pieces.push(Uint8Array.from(piece));
-  return { bytes: Buffer.concat(pieces), proven: proven() };
+  return { bytes: Buffer.concat(pieces), proven: getVerifiedRange() };
 }
 
 async function* each(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {

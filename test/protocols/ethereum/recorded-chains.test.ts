@@ -8,7 +8,7 @@ import { createKeccak256, type Keccak, toHex } from '../../../src/protocols/ethe
 import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
-import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../support/chain/fixtures.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {
@@ -25,14 +25,14 @@ function blocksOf(file: string): { number: number; header: Uint8Array; hash: str
     const header = bytes.slice(layout.header, layout.headerEnd);
     found.push({ number: layout.number, header, hash: toHex(computeBlockHash(bytes, layout, rule, keccak)) });
   });
-  cutter.push(readFileSync(recorded(file)));
+  cutter.push(readFileSync(getRecordingPath(file)));
   cutter.end();
   return found;
 }
 
 describeWithRecordings('recorded chains', () => {
   test.each(RECORDED_CHAINS)('$file is proven whole', async ({ file, first, last, head, rules }) => {
-    const report = await verifyChainFile(recorded(file), { rule: 'auto', keccak });
+    const report = await verifyChainFile(getRecordingPath(file), { rule: 'auto', keccak });
     expect(report).toMatchObject({ blocks: last - first + 1, unchecked: 0, problems: [], moreProblems: 0 });
     expect(report).toMatchObject({ first: { number: first }, last: { number: last, hash: head }, rules });
   });
@@ -44,7 +44,7 @@ describeWithRecordings('recorded chains', () => {
   ] as const)('a chain of %s is proven by its own rule, and by no other', async (rule, folder) => {
     const file = RECORDED_CHAINS.map((chain) => chain.file).find((name) => name.startsWith(folder)) ?? '';
     for (const other of HASH_RULES) {
-      const { problems } = await verifyChainFile(recorded(file), { rule: other, keccak });
+      const { problems } = await verifyChainFile(getRecordingPath(file), { rule: other, keccak });
       expect({ other, proven: problems.length === 0 }).toEqual({ other, proven: other === rule });
     }
   });
@@ -52,7 +52,7 @@ describeWithRecordings('recorded chains', () => {
   test.each(['ibft', 'qbft', 'raft'])('the hashes of %s are those that the node gave while it ran', (chain) => {
     const file = `private-chains/${chain}/${chain === 'raft' ? 'chain' : 'chain-node0'}.rlp`;
     const told = JSON.parse(
-      readFileSync(recorded(`private-chains/${chain}/hashes-node0-live.json`), 'utf8'),
+      readFileSync(getRecordingPath(`private-chains/${chain}/hashes-node0-live.json`), 'utf8'),
     ) as unknown;
     const ours = blocksOf(file).map(({ hash }) => hash);
     const theirs = (Array.isArray(told) ? told : Object.values(told as object)) as string[];
@@ -62,7 +62,7 @@ describeWithRecordings('recorded chains', () => {
 
   test.each(['ibft', 'qbft'])('two validators’ files of one %s chain differ in bytes and not in hashes', (chain) => {
     const [one, other] = [0, 1].map((node) => `private-chains/${chain}/chain-node${node}.rlp`) as [string, string];
-    expect(readFileSync(recorded(one)).equals(readFileSync(recorded(other)))).toBe(false);
+    expect(readFileSync(getRecordingPath(one)).equals(readFileSync(getRecordingPath(other)))).toBe(false);
     expect(blocksOf(one).map(({ hash }) => hash)).toEqual(blocksOf(other).map(({ hash }) => hash));
   });
 

@@ -9,7 +9,7 @@ import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
-import { finder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAll } from '../../support/sentinels.ts';
 
 const secret = randomBytes(32);
 const id = deriveNodeId(secret);
@@ -98,7 +98,7 @@ describe('a Core Lightning node', () => {
   });
 
   test('leaves no secret in clear anywhere', async () => {
-    const find = finder(new Map([['hsm_secret', secret.toString('latin1')]]));
+    const find = createSecretFinder(new Map([['hsm_secret', secret.toString('latin1')]]));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { derivePrivateKeyAddress, deriveScriptAddress } from '../../../src/protocols/multichain/addresses.ts';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 
 interface Derivation {
   readonly pubkeyhash_version: string;
@@ -24,7 +24,8 @@ const formOf = (chain: Derivation | Derivation['ledger2']) => ({
 });
 
 describeWithRecordings('the addresses of a recorded MultiChain network', () => {
-  const derivation = () => JSON.parse(readFileSync(recorded('multichain/derivation.json'), 'utf8')) as Derivation;
+  const derivation = () =>
+    JSON.parse(readFileSync(getRecordingPath('multichain/derivation.json'), 'utf8')) as Derivation;
 
   test('follow from the private keys, and those of multisigs from their scripts', () => {
     const { keys, p2sh, ...chain } = derivation();

@@ -6,13 +6,13 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
 import { listStateComponents } from '../../../src/protocols/multichain/state/state.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import type { StandIn } from '../../fakes/multichain/node.ts';
+import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { makeReplica } from '../../fakes/multichain/replica.ts';
-import { configured, password, portsWith, startOwner } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password, startOwner } from '../../support/multichain.ts';
 
 describe('the files of a replica that is stopped', () => {
   let folder = '';
-  let node: StandIn;
+  let node: MockMultiChainNode;
   /** The node’s own lock, which it releases when it ends. */
   let lock: DatabaseSync;
   beforeEach(async () => {
@@ -32,9 +32,9 @@ describe('the files of a replica that is stopped', () => {
   /** Captures the state. `meanwhile`: what happens after the list of files is made, and before they are read. */
   async function capture(meanwhile: () => Promise<void>): Promise<unknown> {
     const state = { folder, stop: 'true', start: 'true' };
-    const [fetched] = listStateComponents(configured(node.origin, { state }));
+    const [fetched] = listStateComponents(buildNodeConfig(node.origin, { state }));
     return fetched?.capture({
-      ...portsWith([]),
+      ...createFetchPorts([]),
       withServiceStopped: async (work) => {
         lock.close();
         return { value: await work(), milliseconds: 1 };

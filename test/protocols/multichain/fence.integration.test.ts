@@ -8,9 +8,9 @@ import { describeTakeover } from '../../../src/core/restore/takeover.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readNewestTakeover } from '../../../src/vault/takeovers.ts';
-import { keyOf } from '../../fakes/multichain/codec.ts';
+import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
-import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
+import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { makePeers, type Peers } from '../../fakes/multichain/peers.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
@@ -25,13 +25,13 @@ describe('a restore of a MultiChain node into another one', () => {
   let network: Network;
   let peers: Peers;
   /** `master` was captured; `fresh` is to replace it; `replica` belongs to somebody else. */
-  let master: StandIn | undefined;
-  let fresh: StandIn | undefined;
-  let replica: StandIn | undefined;
+  let master: MockMultiChainNode | undefined;
+  let fresh: MockMultiChainNode | undefined;
+  let replica: MockMultiChainNode | undefined;
   const cli = (...args: string[]) => runCli(args, { cwd, env: { ...process.env, RPC_PASSWORD: password } });
   const json = async (...args: string[]) => (await cli(...args, '--json')).json();
   const apply = (...more: string[]) => json('restore', 'apply', 'plan.json', ...more);
-  const config = (node: StandIn | undefined, more = '') =>
+  const config = (node: MockMultiChainNode | undefined, more = '') =>
     writeFile(
       join(cwd, 'ledgerhold.yaml'),
       `network: acme
@@ -42,14 +42,18 @@ nodes:
   - { name: master, protocol: multichain, blockchain: chain-1, rpc: '${node?.origin}', ${auth}${more} }
 `,
     );
-  const started = async (...keys: Network['keys']): Promise<StandIn> => {
-    const node: StandIn = await startNode({ chain: network.chain, password, also: peers.methods(() => node) });
+  const started = async (...keys: Network['keys']): Promise<MockMultiChainNode> => {
+    const node: MockMultiChainNode = await startNode({
+      chain: network.chain,
+      password,
+      also: peers.methods(() => node),
+    });
     for (const key of keys) node.put({ address: key.address, key, label: '' });
     peers.join(node);
     return node;
   };
-  const newKey = () => keyOf(randomBytes(32), network.chain.parameters);
-  const stop = async (node: StandIn | undefined) => {
+  const newKey = () => deriveKey(randomBytes(32), network.chain.parameters);
+  const stop = async (node: MockMultiChainNode | undefined) => {
     if (node === undefined) return;
     peers.leave(node);
     await node[Symbol.asyncDispose]();
@@ -88,7 +92,8 @@ nodes:
     const preview = await cli('restore', 'apply', 'plan.json', '--dry-run');
     expect([preview.exit, preview.stdout]).toEqual([5, expect.stringContaining('Another node can still act')]);
     expect(fresh?.wallet.size).toBe(1);
-    const spend = (node: StandIn | undefined) => node?.answer('sendassetfrom', address, 'partner', 'gold', 1);
+    const spend = (node: MockMultiChainNode | undefined) =>
+      node?.answer('sendassetfrom', address, 'partner', 'gold', 1);
     expect(() => spend(fresh)).toThrow('not found in this wallet');
     const txid = spend(master);
     expect(peers.mine()).toEqual({ valid: [txid], invalid: [] });

@@ -9,22 +9,22 @@ import { parseKeysReading } from '../../../src/protocols/multichain/document.ts'
 import { createKeysComponent } from '../../../src/protocols/multichain/keys.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
 import { toStateReading as stateReadingOf } from '../../../src/protocols/multichain/state/reading.ts';
-import { addressOfRedeemScript, keyOf } from '../../fakes/multichain/codec.ts';
+import { deriveKey, deriveScriptAddress } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
-import { type NodeOptions, Refusal, type StandIn, startNode } from '../../fakes/multichain/node.ts';
+import { type MockMultiChainNode, type NodeOptions, Refusal, startNode } from '../../fakes/multichain/node.ts';
 import { serve } from '../../support/loopback.ts';
-import { configured, password, portsWith, startOwner } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password, startOwner } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
-import { failureOf, said } from '../../support/said.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
 
 interface Stored {
   readonly keys: readonly { readonly address: string; readonly key: string }[];
   readonly watchOnly: readonly { readonly address: string }[];
 }
 
-const capture = async (node: StandIn, more?: object): Promise<Stored> => {
+const capture = async (node: MockMultiChainNode, more?: object): Promise<Stored> => {
   const stored: Buffer[] = [];
-  await createKeysComponent(configured(node.origin, more)).capture(portsWith(stored));
+  await createKeysComponent(buildNodeConfig(node.origin, more)).capture(createFetchPorts(stored));
   const [bytes = Buffer.of()] = stored;
   expect(parseKeysReading(bytes)).toMatchObject({
     status: 'known',
@@ -48,7 +48,7 @@ describe('the address of a key', () => {
 describe('capturing a wallet', () => {
   test('goes on until no address is new', async () => {
     const network = makeNetwork(8);
-    const [watched, ...late] = [0, 1, 2].map(() => keyOf(randomBytes(32), network.chain.parameters));
+    const [watched, ...late] = [0, 1, 2].map(() => deriveKey(randomBytes(32), network.chain.parameters));
     if (watched === undefined) throw new Error('no key');
     let dumped = 0;
     const before = (method: string) => {
@@ -70,7 +70,7 @@ describe('capturing a wallet', () => {
   test('gives up on a wallet that never stands still', async () => {
     const network = makeNetwork(1);
     const before = (method: string) => {
-      const key = keyOf(randomBytes(32), network.chain.parameters);
+      const key = deriveKey(randomBytes(32), network.chain.parameters);
       if (method === 'dumpprivkey') node.put({ address: key.address, key, label: '' });
     };
     await using node = await startOwner(network, { before });
@@ -101,11 +101,13 @@ describe('capturing a wallet', () => {
   ])('ends with %s, and stores nothing', async (name, options, more) => {
     await using node = await startOwner(makeNetwork(3), options);
     const stored: Buffer[] = [];
-    const error = await failureOf(createKeysComponent(configured(node.origin, more)).capture(portsWith(stored)));
+    const error = await captureRejection(
+      createKeysComponent(buildNodeConfig(node.origin, more)).capture(createFetchPorts(stored)),
+    );
     expect(error).toMatchObject({ name });
     expect(stored).toEqual([]);
     for (const secret of [password, ...[...node.wallet.values()].flatMap(({ key }) => key?.text ?? [])]) {
-      expect(said(error)).not.toContain(secret);
+      expect(dumpError(error)).not.toContain(secret);
     }
   });
 
@@ -126,7 +128,7 @@ describe('capturing a wallet', () => {
     const fixed = { listaddresses: listing.answer('listaddresses', '*', true, 2000, 0) };
     await using node = await startOwner(network, { fixed });
     const [change] = network.keys;
-    const foreign = keyOf(randomBytes(32), network.chain.parameters).address;
+    const foreign = deriveKey(randomBytes(32), network.chain.parameters).address;
     const { keys } = await capture(node, { addresses: [change?.address, foreign] });
     expect(keys.slice(1)).toEqual([{ address: change?.address, key: change?.text, unlisted: true }]);
   });
@@ -152,7 +154,7 @@ describe('capturing a wallet', () => {
   test('has a multisig address that the node only watches', async () => {
     const network = makeNetwork(1);
     await using node = await startOwner(network);
-    const address = addressOfRedeemScript('51', network.chain.parameters);
+    const address = deriveScriptAddress('51', network.chain.parameters);
     node.answer('importaddress', address, 'escrow');
     expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
   });
@@ -171,7 +173,7 @@ describe('capturing a wallet', () => {
     };
     const node = await startOwner(makeNetwork(2), { before: ends });
     const stored: Buffer[] = [];
-    const capturing = createKeysComponent(configured(node.origin)).capture(portsWith(stored));
+    const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts(stored));
     await expect(capturing).rejects.toMatchObject({ name: 'HostUnreachable' });
     expect(stored).toEqual([]);
   });
@@ -195,14 +197,16 @@ describe('capturing a wallet', () => {
       response.writeHead(answer.status).end(body.includes('dumpprivkey') ? whole.slice(0, -40) : whole);
     });
     const stored: Buffer[] = [];
-    const error = await failureOf(createKeysComponent(configured(proxy.origin)).capture(portsWith(stored)));
+    const error = await captureRejection(
+      createKeysComponent(buildNodeConfig(proxy.origin)).capture(createFetchPorts(stored)),
+    );
     expect(error).toMatchObject({ name: 'NotJsonRpc' });
     expect(stored).toEqual([]);
   });
 
   test('with a wrong password ends with RpcRefused', async () => {
     await using node = await startOwner(makeNetwork(1));
-    const capturing = createKeysComponent(configured(node.origin)).capture(portsWith([], 'wrong'));
+    const capturing = createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
   });
 
@@ -212,21 +216,21 @@ describe('capturing a wallet', () => {
     if (one === undefined || other === undefined) throw new Error('no keys');
     await using node = await startOwner(network);
     node.put({ address: one.address, key: { ...one, text: other.text } });
-    const error = await failureOf(capture(node));
+    const error = await captureRejection(capture(node));
     expect(error).toMatchObject({ name: 'KeyOfOtherAddress', message: expect.stringContaining(one.address) });
   });
 });
 
 describe('putting keys back', () => {
-  const captured = async (network: Network, prepare?: (node: StandIn) => void): Promise<Buffer> => {
+  const captured = async (network: Network, prepare?: (node: MockMultiChainNode) => void): Promise<Buffer> => {
     const stored: Buffer[] = [];
     await using node = await startOwner(network);
     prepare?.(node);
-    await createKeysComponent(configured(node.origin)).capture(portsWith(stored));
+    await createKeysComponent(buildNodeConfig(node.origin)).capture(createFetchPorts(stored));
     return stored[0] ?? Buffer.of();
   };
-  const putBack = async (node: StandIn, bytes: Buffer, more?: object) =>
-    await createKeysComponent(configured(node.origin, more)).restoreIntoNode?.(bytes, portsWith([]));
+  const putBack = async (node: MockMultiChainNode, bytes: Buffer, more?: object) =>
+    await createKeysComponent(buildNodeConfig(node.origin, more)).restoreIntoNode?.(bytes, createFetchPorts([]));
 
   test('continues after an interruption, and then has the chain read again', async () => {
     const network = makeNetwork(5);
@@ -250,7 +254,7 @@ describe('putting keys back', () => {
   test('leaves the addresses alone that the node has besides', async () => {
     const network = makeNetwork(2);
     const bytes = await captured(network);
-    const other = keyOf(randomBytes(32), network.chain.parameters);
+    const other = deriveKey(randomBytes(32), network.chain.parameters);
     await using node = await startNode({ chain: network.chain, password });
     node.put({ address: other.address, key: other, label: 'mine' });
     expect(await putBack(node, bytes)).toMatchObject({ others: '1 other address of this node stays as it is' });
@@ -276,7 +280,7 @@ describe('putting keys back', () => {
 
   test('into a node that has lost its wallet.dat imports what it still lists, and it can be captured again', async () => {
     const network = makeNetwork(2);
-    const [watched = '', later = ''] = [0, 1].map(() => keyOf(randomBytes(32), network.chain.parameters).address);
+    const [watched = '', later = ''] = [0, 1].map(() => deriveKey(randomBytes(32), network.chain.parameters).address);
     const bytes = await captured(network, (old) => old.answer('importaddress', watched));
     await using node = await startNode({ chain: network.chain, password });
     for (const address of [...network.keys.map((key) => key.address), watched, later]) {
@@ -322,13 +326,13 @@ describe('putting keys back', () => {
     const bytes = await captured(network);
     const fixed = { getpeerinfo: [{}] };
     await using node = await startNode({ chain: { ...network.chain, ...view }, password, fixed });
-    const error = await failureOf(putBack(node, bytes));
+    const error = await captureRejection(putBack(node, bytes));
     expect(error).toMatchObject({
       name: 'SetBlockMissing',
       message: expect.stringContaining(`master ${found}, and lacks block 40`),
     });
-    expect(said(error).includes('addnode')).toBe(!('hashAt' in view));
-    const [, lostBlock] = /lostBlock: '(\w+)'/.exec(said(error)) ?? [];
+    expect(dumpError(error).includes('addnode')).toBe(!('hashAt' in view));
+    const [, lostBlock] = /lostBlock: '(\w+)'/.exec(dumpError(error)) ?? [];
     await expect(putBack(node, bytes, { lostBlock: 'cd'.repeat(32) })).rejects.toMatchObject({
       name: 'SetBlockMissing',
     });
@@ -364,7 +368,7 @@ describe('putting keys back', () => {
     const branch = { ...network.chain, height, hashAt: () => 'ab'.repeat(32) };
     await using survivor = await startNode({ chain: branch, password });
     const peers = [{ rpc: survivor.origin, auth: { password: { env: 'PASSWORD' } } }];
-    const error = await failureOf(putBack(node, bytes, { peers }));
+    const error = await captureRejection(putBack(node, bytes, { peers }));
     expect(error).toMatchObject({ name: 'SurvivorForked', remedy: expect.stringMatching(/^Do not connect/) });
     expect(node.wallet.size).toBe(0);
   });
@@ -375,10 +379,13 @@ describe('putting keys back', () => {
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     const stored: Buffer[] = [];
     await using old = await startOwner(network, { passphrase: password, isDamaged: true });
-    await createKeysComponent(configured(old.origin, more)).capture(portsWith(stored));
+    await createKeysComponent(buildNodeConfig(old.origin, more)).capture(createFetchPorts(stored));
     await using node = await startNode({ chain: network.chain, password });
     expect(
-      await createKeysComponent(configured(node.origin, more)).preflight?.(Buffer.concat(stored), portsWith([])),
+      await createKeysComponent(buildNodeConfig(node.origin, more)).preflight?.(
+        Buffer.concat(stored),
+        createFetchPorts([]),
+      ),
     ).toEqual([
       expect.stringContaining('gets the keys in clear'),
       expect.stringContaining('may exist: it has no peer'),
@@ -443,7 +450,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
   test('are proved to have that of each own address in it, and of no other wallet', async () => {
     await using node = await startOwner({ chain, keys });
     const stored: Buffer[] = [];
-    const captured = await captureKeys(configured(node.origin), portsWith(stored), copied);
+    const captured = await captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
     expect(verdict(captured, addresses.slice(1))).toMatchObject({ status: 'unknown' });
     // As a deep verification reads it.
@@ -454,7 +461,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
     await using node = await startOwner({ chain, keys });
     const [, ...rest] = [node.answer('listaddresses', '*', true, 2000, 0)].flat();
     await using other = await startOwner({ chain, keys }, { fixed: { listaddresses: rest } });
-    const captured = await captureKeys(configured(other.origin), portsWith([]), copied);
+    const captured = await captureKeys(buildNodeConfig(other.origin), createFetchPorts([]), copied);
     expect(captured.notes).toMatchObject({ keys: '4' });
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
   });
@@ -462,7 +469,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
   test('are refused if one is missing, which is named', async () => {
     await using node = await startOwner({ chain, keys: keys.slice(1) });
     const stored: Buffer[] = [];
-    const capturing = captureKeys(configured(node.origin), portsWith(stored), copied);
+    const capturing = captureKeys(buildNodeConfig(node.origin), createFetchPorts(stored), copied);
     await expect(capturing).rejects.toMatchObject({
       name: 'CopiedKeyMissing',
       message: expect.stringContaining(`those of ${addresses[0]};`),

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
+import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { finder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAll } from '../../support/sentinels.ts';
 
 const password = randomUUID();
 const { chain, keys } = makeNetwork(130);
@@ -16,7 +16,7 @@ const [watched, known, partner, ...own] = keys;
 if (watched === undefined || known === undefined || partner === undefined) throw new Error('too few keys');
 
 let cwd = '';
-let master: StandIn;
+let master: MockMultiChainNode;
 const cli = (...args: string[]) => runCli(args, { cwd, env: { ...process.env, RPC_PASSWORD: password } });
 const json = async (...args: string[]) => (await cli(...args, '--json')).json();
 
@@ -30,7 +30,7 @@ nodes:
 `;
 
 /** Who owns which address, and what it has, as the node says it. */
-const holdings = (node: StandIn) => ({
+const holdings = (node: MockMultiChainNode) => ({
   addresses: (node.answer('getaddresses', true) as { address: string }[]).toSorted((a, b) =>
     a.address < b.address ? -1 : 1,
   ),
@@ -82,7 +82,7 @@ describe('a running MultiChain node', () => {
   });
 
   test('leaves no private key in clear anywhere', async () => {
-    const find = finder(new Map(own.map(({ address, text }) => [address, text])));
+    const find = createSecretFinder(new Map(own.map(({ address, text }) => [address, text])));
     for (const { name, bytes } of await readAll(cwd)) expect([name, ...find(bytes)]).toEqual([name]);
   });
 

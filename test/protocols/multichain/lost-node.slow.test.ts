@@ -8,10 +8,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { Refusal, type StandIn, startNode } from '../../fakes/multichain/node.ts';
-import { ended, PROGRAM, type Said } from '../../support/cli/world.ts';
-import { processes } from '../../support/processes.ts';
-import { finder, readAll } from '../../support/sentinels.ts';
+import { type MockMultiChainNode, Refusal, startNode } from '../../fakes/multichain/node.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../../support/cli/world.ts';
+import { listProcesses } from '../../support/processes.ts';
+import { createSecretFinder, readAll } from '../../support/sentinels.ts';
 
 const password = randomUUID();
 const { chain, keys } = makeNetwork(1000);
@@ -19,7 +19,7 @@ const secrets = new Map([
   ['password', password],
   ...keys.slice(0, 3).map(({ text, address }) => [address, text] as const),
 ]);
-const find = finder(secrets);
+const find = createSecretFinder(secrets);
 
 let cwd = '';
 let recipient = '';
@@ -43,7 +43,7 @@ const start = (...args: string[]): ChildProcess =>
   });
 
 /** Looks at files and command lines as long as the program works. */
-async function watched(child: ChildProcess): Promise<Said> {
+async function watched(child: ChildProcess): Promise<ProgramResult> {
   let isOver = false;
   const watch = (async () => {
     // Looks once more after the end, at what is left.
@@ -51,20 +51,20 @@ async function watched(child: ChildProcess): Promise<Said> {
       isLast = isOver;
       for (const { name, bytes } of await readAll(cwd))
         for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);
-      for (const { line } of await processes())
+      for (const { line } of await listProcesses())
         for (const secret of find(Buffer.from(line))) seen.add(`${secret} in ${line}`);
       await sleep(20);
     }
   })();
   try {
-    return await ended(child);
+    return await waitForResult(child);
   } finally {
     isOver = true;
     await watch;
   }
 }
 
-const config = (node: StandIn) =>
+const config = (node: MockMultiChainNode) =>
   writeFile(
     join(cwd, 'ledgerhold.yaml'),
     `network: acme
@@ -77,7 +77,7 @@ nodes:
   );
 
 const byAddress = (one: { address: string }, other: { address: string }) => (one.address < other.address ? -1 : 1);
-const holdings = (node: StandIn) => ({
+const holdings = (node: MockMultiChainNode) => ({
   addresses: (node.answer('getaddresses', true) as { address: string }[]).toSorted(byAddress),
   balances: node.answer('getmultibalances', '*', '*', 0, true, true),
 });

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { isUnencryptedRemoteUrl } from '../../../src/protocols/multichain/endpoint.ts';
-import { keyOf } from '../../fakes/multichain/codec.ts';
+import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
-import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
+import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startOwner } from '../../support/multichain.ts';
 import '../../support/no-pauses.ts';
-import { finder, readAll } from '../../support/sentinels.ts';
+import { createSecretFinder, readAll } from '../../support/sentinels.ts';
 
 const password = randomUUID();
 const auth = 'auth: { password: { env: RPC_PASSWORD } }';
@@ -25,8 +25,8 @@ test.each([
 describe('a standby with the keys of its master', () => {
   let cwd = '';
   let network: Network;
-  let master: StandIn;
-  let standby: StandIn;
+  let master: MockMultiChainNode;
+  let standby: MockMultiChainNode;
   const cli = (...args: string[]) => runCli(args, { cwd, env: { RPC_PASSWORD: password } });
   const sync = async () => (await cli('multichain', 'sync-standby', '--json')).json();
   const config = (more: string) =>
@@ -46,10 +46,10 @@ nodes:
     network = makeNetwork(12);
     master = await startOwner(network, { password });
     standby = await startNode({ chain: network.chain, password });
-    const own = keyOf(randomBytes(32), network.chain.parameters);
+    const own = deriveKey(randomBytes(32), network.chain.parameters);
     standby.put({ address: own.address, key: own, label: '' });
     const [one, two] = network.keys;
-    master.answer('importaddress', keyOf(randomBytes(32), network.chain.parameters).address, 'customers', true);
+    master.answer('importaddress', deriveKey(randomBytes(32), network.chain.parameters).address, 'customers', true);
     master.answer('addmultisigaddress', 2, [one?.address, two?.address]);
     await config(`, standby: { rpc: '${standby.origin}', ${auth} }`);
   });
@@ -58,7 +58,7 @@ nodes:
     await rm(cwd, { recursive: true, force: true });
   });
 
-  const ownedBy = (node: StandIn) =>
+  const ownedBy = (node: MockMultiChainNode) =>
     (node.answer('getaddresses', true) as { address: string; ismine: boolean }[]).flatMap(({ address, ismine }) =>
       ismine ? [address] : [],
     );
@@ -70,7 +70,7 @@ nodes:
     const [{ address } = { address: '' }] = network.keys;
     expect(standby.answer('getaddressbalances', address)).toEqual(master.answer('getaddressbalances', address));
 
-    const late = keyOf(randomBytes(32), network.chain.parameters);
+    const late = deriveKey(randomBytes(32), network.chain.parameters);
     master.put({ address: late.address, key: late, label: '' });
     expect((await cli('doctor')).stdout).toContain(`the standby of master lacks 1 address, such as ${late.address}`);
     const asked = () => master.calls.get('dumpprivkey') ?? 0;
@@ -84,14 +84,14 @@ nodes:
       0,
       expect.stringContaining('the standby of master has all 15 addresses of master'),
     ]);
-    const find = finder(new Map(network.keys.map(({ text }) => [text, text])));
+    const find = createSecretFinder(new Map(network.keys.map(({ text }) => [text, text])));
     expect((await readAll(cwd)).flatMap(({ bytes }) => find(bytes))).toEqual([]);
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
   test('gets the script of a multisig address that it only watches', async () => {
     standby.answer('pause', 'mining');
-    const partner = keyOf(randomBytes(32), network.chain.parameters);
+    const partner = deriveKey(randomBytes(32), network.chain.parameters);
     const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);
     standby.answer('importaddress', shared);
     expect(await sync()).toMatchObject({ code: 'IN_SYNC' });

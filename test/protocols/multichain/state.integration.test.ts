@@ -8,7 +8,7 @@ import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
 import { listArchiveChunks, REQUIRED_ENTRIES } from '../../../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 
 const record = {
   path: RECORD_PATH,
@@ -54,7 +54,7 @@ async function makeData(): Promise<string> {
 
 describeWithRecordings('the data folder of a real replica', () => {
   test('comes back byte by byte', async () => {
-    execFileSync('tar', ['-xJf', recorded('multichain/files/stopped-replica-m3.tar.xz'), '-C', folder]);
+    execFileSync('tar', ['-xJf', getRecordingPath('multichain/files/stopped-replica-m3.tar.xz'), '-C', folder]);
     const archive = await archiveOf(join(folder, 'ledger1'));
     expect(reader?.(archive)).toMatchObject({
       status: 'known',

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { runCli } from '../../support/cli/cli.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
-import { soon } from '../../support/processes.ts';
-import { type ReplicaWorld, replicaWorld } from '../../support/replica.ts';
-import { describeWithMount, onSmallDisk } from '../../support/small-disk.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { type ReplicaFixture, startReplicaFixture } from '../../support/replica.ts';
+import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';
 
-let world: ReplicaWorld;
+let world: ReplicaFixture;
 beforeAll(async () => {
-  world = await replicaWorld(randomBytes(64 * 2 ** 20));
+  world = await startReplicaFixture(randomBytes(64 * 2 ** 20));
 });
 afterAll(async () => world[Symbol.asyncDispose]());
 
@@ -77,7 +77,7 @@ describe('a replica that a backup stops', () => {
     await world.configure({ stop: late, start: `sh -c "touch begun; ${world.command('start')}"`, more });
     const onStart = async (send: (signal: 'SIGINT') => void) => {
       if (signal === undefined) return;
-      await soon(async () => existsSync(at('told')) || undefined, 'the stop command');
+      await pollUntilDefined(async () => existsSync(at('told')) || undefined, 'the stop command');
       send(signal);
     };
     const ended = await runCli(['backup', '--json'], {
@@ -94,7 +94,7 @@ describe('a replica that a backup stops', () => {
 
   test('is not started if somebody else has stopped it', async () => {
     execFileSync('sh', ['-c', world.command('stop')]);
-    await soon(async () => !(await world.isRunning()) || undefined, 'the replica ends');
+    await pollUntilDefined(async () => !(await world.isRunning()) || undefined, 'the replica ends');
     const unpack = (...more: string[]) =>
       world.json('restore', '--only', 'state', '--to', 'twin', '--identity', 'identity.txt', ...more);
     const unproved = { message: expect.stringContaining('no `peers` in the config can say') };
@@ -106,7 +106,7 @@ describe('a replica that a backup stops', () => {
     expect(existsSync(join(world.cwd, 'started'))).toBe(false);
     await world.configure({});
     execFileSync('sh', ['-c', world.command('start')], { stdio: 'ignore' });
-    await soon(async () => (await world.isRunning()) || undefined, 'the replica runs');
+    await pollUntilDefined(async () => (await world.isRunning()) || undefined, 'the replica runs');
   });
 
   test('that does not start again is named, and the next command starts it', async () => {
@@ -122,7 +122,7 @@ describe('a replica that a backup stops', () => {
 
 describeWithMount('a disk that fills while a replica is copied', () => {
   test('leaves no set, and the replica runs again', async () => {
-    await onSmallDisk(join(world.cwd, 'disk'), '24m', async () => {
+    await withSmallDisk(join(world.cwd, 'disk'), '24m', async () => {
       await world.configure({ vault: './disk/vault' });
       expect(await world.json('backup')).toMatchObject({ code: 'VAULT_UNAVAILABLE' });
       expect(await world.isRunning()).toBe(true);
@@ -160,7 +160,7 @@ describe('a backup that is killed', () => {
       env: { ...world.env },
       stdio: 'ignore',
     });
-    await soon(async () => (await isThere()) || undefined, 'the moment to kill it');
+    await pollUntilDefined(async () => (await isThere()) || undefined, 'the moment to kill it');
     backup.kill('SIGKILL');
     await once(backup, 'exit');
     expect((await world.cli(...next.split(' '))).exit).toBe(0);

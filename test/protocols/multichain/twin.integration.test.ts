@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { multichainFence } from '../../../src/protocols/multichain/fence/fence.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
-import { configured, password, portsWith } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password } from '../../support/multichain.ts';
 
 interface Recording {
   readonly name: string;
@@ -14,7 +14,7 @@ interface Recording {
 
 /** What a real node answered. */
 function resultOf(file: string, name: string): unknown {
-  const all = JSON.parse(readFileSync(recorded(`multichain/rpc/${file}.json`), 'utf8')) as Recording[];
+  const all = JSON.parse(readFileSync(getRecordingPath(`multichain/rpc/${file}.json`), 'utf8')) as Recording[];
   const { response } = all.find((each) => each.name === name) ?? {};
   return (JSON.parse(response?.body ?? '') as { readonly result: unknown }).result;
 }
@@ -34,12 +34,12 @@ describeWithRecordings('a real node, and a second one that was started with its 
 
   test('are found to run both, though they greet with one address', async () => {
     await using twin = await answering('14-keyonly-initprivkey', 'initprivkey.getpeerinfo');
-    expect(await multichainFence.inspect(configured(twin.origin), old(), portsWith([]))).toEqual({
+    expect(await multichainFence.inspect(buildNodeConfig(twin.origin), old(), createFetchPorts([]))).toEqual({
       state: 'active',
       seen: [`the new node is connected to the old node, ${old().identity}`],
       missing: [],
     });
-    expect(await multichainFence.pauseNewNode(configured(twin.origin), old(), portsWith([]))).toContain(
+    expect(await multichainFence.pauseNewNode(buildNodeConfig(twin.origin), old(), createFetchPorts([]))).toContain(
       'its mining is paused',
     );
     expect(twin.answer('getinfo')).toMatchObject({ incomingpaused: false, miningpaused: true });
@@ -49,8 +49,8 @@ describeWithRecordings('a real node, and a second one that was started with its 
     await using fresh = await startNode({ chain, password });
     await using replica = await answering('08-replica', 'replica.getpeerinfo');
     const auth = { password: { env: 'PASSWORD' } };
-    const node = configured(fresh.origin, { peers: [{ rpc: replica.origin, auth }] });
-    expect(await multichainFence.inspect(node, old(), portsWith([]))).toMatchObject({
+    const node = buildNodeConfig(fresh.origin, { peers: [{ rpc: replica.origin, auth }] });
+    expect(await multichainFence.inspect(node, old(), createFetchPorts([]))).toMatchObject({
       state: 'active',
       seen: [`the peer at ${replica.origin} is connected to the old node, ${old().identity}`],
     });

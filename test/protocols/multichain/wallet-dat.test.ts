@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { extractOwnedAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { walletDat } from '../../fakes/multichain/wallet-dat.ts';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
+import { buildWalletDat } from '../../fakes/multichain/wallet-dat.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
 
 describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
-  const file = (name: string) => readFileSync(recorded(`multichain/${name}`));
+  const file = (name: string) => readFileSync(getRecordingPath(`multichain/${name}`));
   const { keys, pubkeyhash_version, checksum_value } = JSON.parse(file('derivation.json').toString());
   const form = { 'address-pubkeyhash-version': pubkeyhash_version, 'address-checksum-value': checksum_value };
   const wallet = file('files/backupwallet.wallet.dat');
@@ -31,6 +31,6 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
 
 test('the stand-in writes a wallet.dat of this form', () => {
   const { chain, keys } = makeNetwork(5);
-  const addresses = extractOwnedAddresses(walletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
+  const addresses = extractOwnedAddresses(buildWalletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
   expect(addresses).toEqual(keys.slice(0, 3).map(({ address }) => address));
 });

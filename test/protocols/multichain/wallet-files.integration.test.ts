@@ -13,8 +13,8 @@ import {
 } from '../../../src/protocols/multichain/wallet-file-formats.ts';
 import { listWalletFileComponents } from '../../../src/protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
-import { configured, portsWith, startOwner } from '../../support/multichain.ts';
+import { describeWithRecordings, getRecordingPath } from '../../support/chain/fixtures.ts';
+import { buildNodeConfig, createFetchPorts, startOwner } from '../../support/multichain.ts';
 
 describeWithRecordings('a file that a real node wrote of its wallet', () => {
   const read = (content: string, bytes: Uint8Array) => WALLET_FILE_READINGS[content]?.(bytes);
@@ -23,7 +23,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
     [WALLET_FILE_CONTENT, 'backupwallet.wallet.dat', 'wallet-file'],
     [WALLET_DUMP_CONTENT, 'dumpwallet.txt', 'wallet-dump'],
   ])('is known as %s, and unknown if it is cut anywhere', async (content, name, role) => {
-    const bytes = await readFile(recorded(`multichain/files/${name}`));
+    const bytes = await readFile(getRecordingPath(`multichain/files/${name}`));
     expect(read(content, bytes)).toMatchObject({ status: 'known', role });
     for (const length of [0, 30, 600, bytes.length >> 1, bytes.length - 1]) {
       expect(read(content, bytes.subarray(0, length))).toMatchObject({ status: 'unknown' });
@@ -31,7 +31,7 @@ describeWithRecordings('a file that a real node wrote of its wallet', () => {
   });
 
   test('is unknown if the node had no room for its end', async () => {
-    const bytes = await readFile(recorded('multichain/files/dumpwallet-truncated.txt'));
+    const bytes = await readFile(getRecordingPath('multichain/files/dumpwallet-truncated.txt'));
     expect(read(WALLET_DUMP_CONTENT, bytes)).toMatchObject({ status: 'unknown' });
   });
 });
@@ -45,7 +45,7 @@ describe('capturing what the node writes of its wallet', () => {
 
   test.each([0, 1])('removes it afterwards, and what a killed run has left (file %s)', async (which) => {
     await using node = await startOwner(makeNetwork(2));
-    const file = listWalletFileComponents(configured(node.origin, { walletFolder: folder }))[which];
+    const file = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }))[which];
     if (file === undefined) throw new Error('no file');
     // A folder cannot be overwritten, like a file of another user.
     await mkdir(join(folder, `ledgerhold-master-${file.component}-killed`, 'locked'), { recursive: true });
@@ -54,7 +54,9 @@ describe('capturing what the node writes of its wallet', () => {
     await writeFile(join(folder, `ledgerhold-master-${file.component}-late`), 'a key');
     await writeFile(join(folder, 'other'), 'not ours');
     const stored: Buffer[] = [];
-    expect(await file.capture(portsWith(stored))).toMatchObject({ reading: { status: 'known', role: file.component } });
+    expect(await file.capture(createFetchPorts(stored))).toMatchObject({
+      reading: { status: 'known', role: file.component },
+    });
     for (const { key } of node.wallet.values()) expect(stored[0]?.includes(key?.text ?? '')).toBe(true);
     expect(await readdir(folder)).toEqual(['other']);
   });
@@ -65,8 +67,8 @@ describe('capturing what the node writes of its wallet', () => {
     };
     await using node = await startOwner(makeNetwork(2), { before, fixed: { dumpwallet: null } });
     const stored: Buffer[] = [];
-    const [, dump] = listWalletFileComponents(configured(node.origin, { walletFolder: folder }));
-    await expect(dump?.capture(portsWith(stored))).rejects.toMatchObject({ name: 'WalletNotWritten' });
+    const [, dump] = listWalletFileComponents(buildNodeConfig(node.origin, { walletFolder: folder }));
+    await expect(dump?.capture(createFetchPorts(stored))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     expect([stored, await readdir(folder)]).toEqual([[], []]);
   });
 
@@ -75,20 +77,22 @@ describe('capturing what the node writes of its wallet', () => {
     const walletFolder = join(folder, 'shm');
     for (const path of [walletFolder, join(root, walletFolder)]) await mkdir(path, { recursive: true });
     await using node = await startOwner(makeNetwork(1), { root });
-    const config = configured(node.origin, { walletFolder });
+    const config = buildNodeConfig(node.origin, { walletFolder });
     for (const file of listWalletFileComponents(config)) {
-      await expect(file.capture(portsWith([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
+      await expect(file.capture(createFetchPorts([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     }
     expect([await readdir(walletFolder), await readdir(join(root, walletFolder))]).toEqual([[], []]);
-    const reduced = await omitUncapturable(config, portsWith([]));
+    const reduced = await omitUncapturable(config, createFetchPorts([]));
     expect(reduced.omitted).toEqual([expect.stringContaining('the set has no copies of the wallet')]);
     expect(listWalletFileComponents(reduced.node)).toEqual([]);
   });
 
   test('fails by name where there is no such folder', async () => {
     await using node = await startOwner(makeNetwork(1));
-    for (const file of listWalletFileComponents(configured(node.origin, { walletFolder: join(folder, 'missing') }))) {
-      await expect(file.capture(portsWith([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
+    for (const file of listWalletFileComponents(
+      buildNodeConfig(node.origin, { walletFolder: join(folder, 'missing') }),
+    )) {
+      await expect(file.capture(createFetchPorts([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     }
   });
 });

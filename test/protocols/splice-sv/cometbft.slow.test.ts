@@ -7,7 +7,7 @@ import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type Topology, topology } from '../../support/sets/topology.ts';
+import { startTopology, type Topology } from '../../support/sets/topology.ts';
 
 const STAND_IN = resolve('test/io/volumes/kubectl.mjs');
 
@@ -42,7 +42,7 @@ nodes:
     );
 
   beforeAll(async () => {
-    network = await topology([
+    network = await startTopology([
       { name: 'sv-app', role: 'app', reads: 'participant' },
       { name: 'participant', role: 'participant' },
       { name: 'mediator', role: 'mediator' },

@@ -10,8 +10,8 @@ import {
 } from '../../../src/protocols/splice-sv/identities.ts';
 import { spliceSvOnAws } from '../../../src/protocols/splice-sv/on-aws.ts';
 import { serve } from '../../support/loopback.ts';
-import { failureOf, said } from '../../support/said.ts';
-import { svIdentities } from '../../support/sets/sv-identities.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
+import { buildSvIdentities } from '../../support/sets/sv-identities.ts';
 
 const SENTINEL = 'sentinelofakey';
 const auth = { unsafe: { user: 'sv', audience: 'https://sv.example.com' } };
@@ -43,7 +43,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
 }
 
 test('the very bytes are stored, and the receipt says whose they are, but no key', async () => {
-  const answer = svIdentities();
+  const answer = buildSvIdentities();
   const asked: unknown[] = [];
   await using server = await serve((request, response) => {
     asked.push(request.url);
@@ -65,7 +65,7 @@ test('the very bytes are stored, and the receipt says whose they are, but no key
   expect(parseSvIdentitiesReading(Buffer.from('{}'))).toMatchObject({ status: 'unknown' });
 });
 
-const { identities } = svIdentities();
+const { identities } = buildSvIdentities();
 
 test.each([
   [404, { error: SENTINEL }, 'SvIdentitiesNotServed', 'external'],
@@ -79,14 +79,14 @@ test.each([
   [200, { identities: { ...identities, sequencer: identities.mediator } }, 'NotSvIdentities', 'violation'],
   [200, { identities: { ...identities, mediator: undefined } }, 'NotSvIdentities', 'violation'],
   [200, { identities: { ...identities, participant: { id: SENTINEL } } }, 'NotSvIdentities', 'violation'],
-  [200, svIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
+  [200, buildSvIdentities(`PAR::other::1220${'cd'.repeat(32)}`), 'ForeignParticipant', 'violation'],
 ])('%i with %.40j is %s, and says nothing of the answer', async (status, body, name, kind) => {
   await using server = await serve((_, response) => void response.writeHead(status).end(JSON.stringify(body)));
   const source = { url: `${server.origin}/api/sv`, auth, registered: identities.participant.id };
-  const error = await failureOf(fetchSvIdentities(source, portsTo(server.origin)));
+  const error = await captureRejection(fetchSvIdentities(source, portsTo(server.origin)));
   expect(error).toBeInstanceOf(LedgerholdError);
   expect(error).toMatchObject({ name, kind });
-  expect(said(error)).not.toContain(SENTINEL);
+  expect(dumpError(error)).not.toContain(SENTINEL);
 });
 
 test('a Lambda calls the same endpoint, with a secret from Secrets Manager', async () => {
@@ -95,7 +95,7 @@ test('a Lambda calls the same endpoint, with a secret from Secrets Manager', asy
     asked.push(request.url ?? '');
     const token = { access_token: 'token', token_type: 'bearer', expires_in: 600 };
     response.setHeader('content-type', 'application/json');
-    response.end(JSON.stringify(request.url === '/token' ? token : svIdentities()));
+    response.end(JSON.stringify(request.url === '/token' ? token : buildSvIdentities()));
   });
   const client = { tokenUrl: `${server.origin}/token`, clientId: 'sv' };
   const source = {

@@ -6,8 +6,8 @@ import { createGuardedHttp, type HttpSettings } from '../../../src/io/http.ts';
 import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
-import { failureOf, said } from '../../support/said.ts';
-import { identitiesDump, kmsDump, participantId } from '../../support/sets/identities.ts';
+import { captureRejection, dumpError } from '../../support/said.ts';
+import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../support/sets/identities.ts';
 
 const SENTINEL = 'sentinelofakey';
 const unsafe = { user: 'ledger-api-user', audience: 'https://validator.example.com' };
@@ -27,14 +27,14 @@ const answering =
 
 async function outcomeOf(handler: RequestListener, settings?: HttpSettings, registered?: string) {
   await using server = await serve(handler);
-  const error = await failureOf(fetchIdentities({ ...sourceAt(server), registered }, callsTo(server, settings)));
-  expect(said(error)).not.toContain(SENTINEL);
+  const error = await captureRejection(fetchIdentities({ ...sourceAt(server), registered }, callsTo(server, settings)));
+  expect(dumpError(error)).not.toContain(SENTINEL);
   return error;
 }
 
 describe('fetchIdentities', () => {
   test('asks the endpoint with a bearer token and gives the very bytes and what may be told of them', async () => {
-    const dump = identitiesDump();
+    const dump = buildIdentitiesDump();
     const text = JSON.stringify(dump, null, 2);
     const asked: unknown[] = [];
     await using server = await serve((request, response) => {
@@ -55,18 +55,18 @@ describe('fetchIdentities', () => {
 
   test('tells a dump of KMS keys from one of private keys, and names the KMS keys', async () => {
     const kmsKeys = ['key-of-encryption', 'key-of-namespace', 'key-of-signing'];
-    expect(await factsOf(kmsDump())).toMatchObject({ class: 'kms', kmsKeys });
+    expect(await factsOf(buildKmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
 
   test('takes a key whose name is null', async () => {
-    for (const dump of [identitiesDump(), kmsDump()]) {
+    for (const dump of [buildIdentitiesDump(), buildKmsDump()]) {
       const [first, ...others] = dump.keys;
       expect(await factsOf({ ...dump, keys: [{ ...first, name: null }, ...others] })).toMatchObject({ keys: 3 });
     }
   });
 
   test('the fingerprint is of id and keys: neither snapshot, version nor order change it, a key does', async () => {
-    const dump = identitiesDump();
+    const dump = buildIdentitiesDump();
     const { fingerprint } = await factsOf(dump);
     const again = {
       ...dump,
@@ -75,12 +75,12 @@ describe('fetchIdentities', () => {
       version: '0.7.1',
     };
     expect((await factsOf(again)).fingerprint).toBe(fingerprint);
-    expect((await factsOf({ ...dump, keys: identitiesDump().keys })).fingerprint).not.toBe(fingerprint);
-    expect((await factsOf({ ...dump, id: participantId('bob') })).fingerprint).not.toBe(fingerprint);
+    expect((await factsOf({ ...dump, keys: buildIdentitiesDump().keys })).fingerprint).not.toBe(fingerprint);
+    expect((await factsOf({ ...dump, id: buildParticipantId('bob') })).fingerprint).not.toBe(fingerprint);
   });
 
   test('a dump made by hand has no version, and fields that nobody knows yet do no harm', async () => {
-    const { version, ...dump } = identitiesDump();
+    const { version, ...dump } = buildIdentitiesDump();
     expect(await factsOf({ ...dump, future: true })).toMatchObject({ version: undefined });
   });
 
@@ -111,7 +111,7 @@ describe('fetchIdentities', () => {
     ['null, as a careless pipe stores it', answering('null'), 'NotIdentities', 'violation'],
     [
       'JSON that is cut',
-      answering(JSON.stringify({ ...identitiesDump(), version: SENTINEL }).slice(0, -3)),
+      answering(JSON.stringify({ ...buildIdentitiesDump(), version: SENTINEL }).slice(0, -3)),
       'NotIdentities',
       'violation',
     ],
@@ -121,30 +121,38 @@ describe('fetchIdentities', () => {
       'NotIdentities',
       'violation',
     ],
-    ['another document', answering({ identities: { participant: identitiesDump() } }), 'NotIdentities', 'violation'],
     [
-      'a sequencer',
-      answering({ ...identitiesDump(), id: participantId(SENTINEL).replace('PAR', 'SEQ') }),
+      'another document',
+      answering({ identities: { participant: buildIdentitiesDump() } }),
       'NotIdentities',
       'violation',
     ],
-    ['no key', answering({ ...identitiesDump(), keys: [] }), 'NotIdentities', 'violation'],
-    ['no snapshot', answering({ ...identitiesDump(), authorizedStoreSnapshot: '' }), 'NotIdentities', 'violation'],
+    [
+      'a sequencer',
+      answering({ ...buildIdentitiesDump(), id: buildParticipantId(SENTINEL).replace('PAR', 'SEQ') }),
+      'NotIdentities',
+      'violation',
+    ],
+    ['no key', answering({ ...buildIdentitiesDump(), keys: [] }), 'NotIdentities', 'violation'],
+    ['no snapshot', answering({ ...buildIdentitiesDump(), authorizedStoreSnapshot: '' }), 'NotIdentities', 'violation'],
     [
       'a key without its encryption',
-      answering({ ...identitiesDump(), keys: identitiesDump().keys.slice(0, 2) }),
+      answering({ ...buildIdentitiesDump(), keys: buildIdentitiesDump().keys.slice(0, 2) }),
       'NotIdentities',
       'violation',
     ],
     [
       'keys half in KMS',
-      answering({ ...identitiesDump(), keys: [...identitiesDump().keys, ...kmsDump().keys] }),
+      answering({ ...buildIdentitiesDump(), keys: [...buildIdentitiesDump().keys, ...buildKmsDump().keys] }),
       'NotIdentities',
       'violation',
     ],
     [
       'almost nothing',
-      answering({ ...identitiesDump('a', 9), keys: [{ keyPair: 'AAAA' }, { keyPair: 'AAAB' }, { keyPair: 'AAAC' }] }),
+      answering({
+        ...buildIdentitiesDump('a', 9),
+        keys: [{ keyPair: 'AAAA' }, { keyPair: 'AAAB' }, { keyPair: 'AAAC' }],
+      }),
       'NotIdentities',
       'violation',
     ],
@@ -159,7 +167,7 @@ describe('fetchIdentities', () => {
   test.each(['A', 'AAA', 'AA=A', 'AAAA\n', 'AA-_', ' AAAA', 'AB==', ''])(
     'a key of %j is not base64',
     async (keyPair) => {
-      const { keys, ...dump } = identitiesDump();
+      const { keys, ...dump } = buildIdentitiesDump();
       const error = await outcomeOf(answering({ ...dump, keys: [{ keyPair, name: 'namespace' }, ...keys.slice(1)] }));
       expect(error).toMatchObject({ name: 'NotIdentities', message: expect.stringContaining('keys.0') });
     },
@@ -171,10 +179,10 @@ describe('fetchIdentities', () => {
   });
 
   test('another participant than the registered one is refused, and both are named', async () => {
-    const error = await outcomeOf(answering(identitiesDump('mallory')), {}, participantId('alice'));
+    const error = await outcomeOf(answering(buildIdentitiesDump('mallory')), {}, buildParticipantId('alice'));
     expect(error).toMatchObject({ name: 'ForeignParticipant', kind: 'violation' });
-    expect(error.message).toContain(participantId('mallory'));
-    expect(error.message).toContain(participantId('alice'));
+    expect(error.message).toContain(buildParticipantId('mallory'));
+    expect(error.message).toContain(buildParticipantId('alice'));
   });
 });
 
@@ -189,7 +197,7 @@ describe('captureIdentities', () => {
   };
 
   test('stores the bytes once, forgets them, and tells what the receipt may hold', async () => {
-    const dump = kmsDump();
+    const dump = buildKmsDump();
     await using server = await serve(answering(dump));
     const given: Uint8Array[] = [];
     const copies: string[] = [];
@@ -219,7 +227,7 @@ describe('captureIdentities', () => {
   });
 
   test('never stores what is not valid', async () => {
-    await using server = await serve(answering({ ...identitiesDump(), keys: [] }));
+    await using server = await serve(answering({ ...buildIdentitiesDump(), keys: [] }));
     const store = () => Promise.reject(new Error('stored'));
     await expect(captureIdentities(sourceAt(server), callsTo(server), store)).rejects.toMatchObject({
       name: 'NotIdentities',
@@ -250,7 +258,7 @@ describe('captureIdentities', () => {
   });
 
   test('forgets the bytes when they cannot be stored', async () => {
-    await using server = await serve(answering(identitiesDump()));
+    await using server = await serve(answering(buildIdentitiesDump()));
     let given: Uint8Array = Buffer.alloc(0);
     const store = (bytes: Uint8Array) => {
       given = bytes;

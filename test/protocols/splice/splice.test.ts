@@ -4,11 +4,18 @@ import type { Facts } from '../../../src/core/sets/facts.ts';
 import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
-import { appFacts, inSchema, ledgerFacts, offsetText, rows, VALIDATOR_ID } from '../../support/sets/canton-facts.ts';
+import {
+  buildAppFacts,
+  buildLedgerFacts,
+  buildRows,
+  buildSchemaRows,
+  formatStoreOffset,
+  VALIDATOR_ID,
+} from '../../support/sets/canton-facts.ts';
 
 behavesLikeAProtocol(splice, {
-  'validator-app': appFacts(['4', offsetText(65n)]),
-  participant: ledgerFacts('66'),
+  'validator-app': buildAppFacts(['4', formatStoreOffset(65n)]),
+  participant: buildLedgerFacts('66'),
 });
 
 const known = (role: string, facts: Facts): Reading => {
@@ -33,7 +40,7 @@ const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
 
 describe('a validator', () => {
   test('whose app is ahead of its participant by one is violated, in numbers', () => {
-    const verdict = judged(appFacts(['4', offsetText(66n)]), ledgerFacts('65'));
+    const verdict = judged(buildAppFacts(['4', formatStoreOffset(66n)]), buildLedgerFacts('65'));
     expect(verdict).toMatchObject({ status: 'violated', comparisons: [{ difference: '1' }] });
     const text = 'validator-app (ingested-offset 66) is 1 ahead of participant (ledger-end 65)';
     expect(verdict).toHaveProperty('violations.0', expect.stringContaining(text));
@@ -41,8 +48,8 @@ describe('a validator', () => {
 
   test('whose identities are of another participant is violated, and both are named', () => {
     const verdict = judged(
-      appFacts(['4', offsetText(1n)]),
-      ledgerFacts('1'),
+      buildAppFacts(['4', formatStoreOffset(1n)]),
+      buildLedgerFacts('1'),
       VALIDATOR_ID.replace('validator', 'other'),
     );
     expect(verdict).toHaveProperty(
@@ -59,12 +66,15 @@ describe('a validator', () => {
         const newest = Math.max(...[...here, ...there].map(([migration]) => migration));
         const holds = [...here, ...there].every(([migration, value]) => migration < newest || value <= end);
         const facts = (schema: string, given: typeof here) =>
-          inSchema(schema, ...given.map(([m, o]) => ({ migration_id: `${m}`, last_ingested_offset: offsetText(o) })));
+          buildSchemaRows(
+            schema,
+            ...given.map(([m, o]) => ({ migration_id: `${m}`, last_ingested_offset: formatStoreOffset(o) })),
+          );
         const app = {
-          ...appFacts(),
+          ...buildAppFacts(),
           store_last_ingested_offsets: [...facts('app', here), ...facts('splitwell', there)],
         };
-        expect(judged(app, ledgerFacts(String(end))).status).toBe(holds ? 'proven' : 'violated');
+        expect(judged(app, buildLedgerFacts(String(end))).status).toBe(holds ? 'proven' : 'violated');
       }),
     );
   });
@@ -72,29 +82,31 @@ describe('a validator', () => {
 
 describe('its app', () => {
   const readWith = (...offsets: readonly (readonly [string, string | null])[]) =>
-    splice.positions.read('validator-app', appFacts(...offsets));
+    splice.positions.read('validator-app', buildAppFacts(...offsets));
 
   test('that has no data yet is unknown', () => {
     const nothing = { status: 'unknown', reason: expect.stringContaining('has no data yet') };
     expect(readWith()).toMatchObject(nothing);
     expect(readWith(['4', null])).toMatchObject(nothing);
-    expect(readWith(['3', offsetText(9n)], ['4', null])).toMatchObject(nothing);
+    expect(readWith(['3', formatStoreOffset(9n)], ['4', null])).toMatchObject(nothing);
   });
 
-  test.each(['42', `0x${'0'.repeat(16)}`, offsetText(10n).toUpperCase(), `${offsetText(1n)}0`, ''])(
+  test.each(['42', `0x${'0'.repeat(16)}`, formatStoreOffset(10n).toUpperCase(), `${formatStoreOffset(1n)}0`, ''])(
     'that writes an offset as %j is unknown',
     (text) => expect(readWith(['4', text]).status).toBe('unknown'),
   );
 
   test('is not looked for in the database of its participant, nor the other way round', () => {
-    expect(splice.positions.read('validator-app', ledgerFacts('7'))).toMatchObject({ status: 'refused' });
-    expect(splice.positions.read('participant', appFacts(['4', offsetText(7n)]))).toMatchObject({ status: 'refused' });
+    expect(splice.positions.read('validator-app', buildLedgerFacts('7'))).toMatchObject({ status: 'refused' });
+    expect(splice.positions.read('participant', buildAppFacts(['4', formatStoreOffset(7n)]))).toMatchObject({
+      status: 'refused',
+    });
   });
 });
 
 describe('its participant', () => {
   test('that is empty is refused: it would start healthy', () => {
-    const reasons = [ledgerFacts(null), ledgerFacts('7', { lapi_parameters: rows() }), {}].map((facts) =>
+    const reasons = [buildLedgerFacts(null), buildLedgerFacts('7', { lapi_parameters: buildRows() }), {}].map((facts) =>
       splice.positions.read('participant', facts),
     );
     for (const answer of reasons)
@@ -102,8 +114,10 @@ describe('its participant', () => {
   });
 
   test('is named with its prefix, whether or not the database writes it', () => {
-    expect(splice.positions.read('participant', ledgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
-    const prefixed = { lapi_parameters: rows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
-    expect(splice.positions.read('participant', ledgerFacts('7', prefixed))).toMatchObject({ identity: VALIDATOR_ID });
+    expect(splice.positions.read('participant', buildLedgerFacts('7'))).toMatchObject({ identity: VALIDATOR_ID });
+    const prefixed = { lapi_parameters: buildRows({ ledger_end: '7', participant_id: VALIDATOR_ID }) };
+    expect(splice.positions.read('participant', buildLedgerFacts('7', prefixed))).toMatchObject({
+      identity: VALIDATOR_ID,
+    });
   });
 });

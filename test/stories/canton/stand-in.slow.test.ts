@@ -10,8 +10,8 @@ import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { readRestoreEntries } from '../../../src/vault/restores.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../../support/sets/demo-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const NODES = { sync: ['mediator', 'sequencer'], bank: ['app', 'participant'] } as const;
 const ROLES: readonly ToyRole[] = Object.values(NODES).flat();
@@ -25,7 +25,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   let env: Record<string, string | undefined>;
 
   async function runSql(role: ToyRole, database: string, sql: string): Promise<void> {
-    const client = await connectTo(network.server(role).url(database));
+    const client = await connectPostgres(network.server(role).url(database));
     try {
       await client.query(sql);
     } finally {
@@ -36,7 +36,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     runSql(role, 'postgres', `ALTER ROLE canton PASSWORD '${network.server(role).password}'`);
 
   /** Drops the database and its owner, so that the server looks new. */
-  async function loseServer(role: ToyRole): Promise<void> {
+  async function wipeServer(role: ToyRole): Promise<void> {
     await network.lose(role);
     await runSql(role, 'postgres', 'DROP ROLE canton');
   }
@@ -50,7 +50,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   }
 
   /** Lets the network work, and stops it. The oracle: no component has an event that its source lacks. */
-  async function work(): Promise<void> {
+  async function runAndExpectNoForks(): Promise<void> {
     expect(await network.forks()).toEqual([]);
     network.start();
     await network.oneEvent();
@@ -63,7 +63,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   };
 
   beforeAll(async () => {
-    network = await toySynchronizer();
+    network = await startToySynchronizer();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-canton-'));
     const members = [`SEQ::seq::${NAMESPACE}`, `MED::med::${NAMESPACE}`, `PAR::par::${NAMESPACE}`, OUTSIDER];
     await runSql(
@@ -111,11 +111,11 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   });
 
   test('comes back on a new machine from the vault and its keys, though the newest sets do not fit', async () => {
-    await work();
+    await runAndExpectNoForks();
     await backUp('bank', 'sync');
-    await work();
+    await runAndExpectNoForks();
     await backUp('bank');
-    for (const role of ROLES) await loseServer(role);
+    for (const role of ROLES) await wipeServer(role);
     const machine = join(folder, 'new-machine');
     await mkdir(machine);
     for (const name of ['vault', 'public-key.pem', 'identity.txt'])
@@ -143,12 +143,12 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
         });
       }
     }
-    await work();
+    await runAndExpectNoForks();
     await backUp('bank', 'sync');
   });
 
   test('comes back by the runbook after the sequencer’s server is lost, and leaves its readers running', async () => {
-    await loseServer('sequencer');
+    await wipeServer('sequencer');
     await runOk('ledgerhold restore plan --lost sync/sequencer --identity identity.txt --out night');
     const runbook = await readFile(join(folder, 'night/runbook.md'), 'utf8');
     const [beforeStart = ''] = runbook.split('## 4. Start');
@@ -160,7 +160,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     }
     expect(output).toMatch(/^No component is ahead/);
     for (const text of [runbook, output]) expect(text).toContain(`if they have a later event: ${OUTSIDER}.`);
-    await work();
+    await runAndExpectNoForks();
     await runOk('ledgerhold restore check night/network.json');
     const publicKey = await readFile(join(folder, 'public-key.pem'), 'utf8');
     expect(await readRestoreEntries(createFolderVault(join(folder, 'vault')), 'bank', [publicKey])).toMatchObject([
@@ -171,7 +171,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   });
 
   test('does not take back an app that its participant has pruned past, or that belongs to another one', async () => {
-    await work();
+    await runAndExpectNoForks();
     await runSql(
       'participant',
       'participant',
@@ -205,7 +205,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
   });
 
   test('is called forked if its restored sequencer was started, and has passed a member that did not go back', async () => {
-    await loseServer('sequencer');
+    await wipeServer('sequencer');
     await runSql('sequencer', 'postgres', 'CREATE ROLE canton LOGIN CREATEDB');
     await runSql('mediator', 'postgres', 'ALTER ROLE canton CREATEDB');
     await setPassword('sequencer');

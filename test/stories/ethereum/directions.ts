@@ -61,7 +61,7 @@ export async function rejoinNetwork(network: Network, operator: Operator, printe
   ]);
 }
 
-export interface Remains {
+export interface RemainingNodes {
   readonly restored: readonly Node[];
   /** Nodes that kept their disks, highest block first. Stopped ones are used only if the directions ask for them. */
   readonly survivors: readonly Node[];
@@ -75,7 +75,7 @@ export async function restartNetwork(
   network: Network,
   operator: Operator,
   printed: string,
-  { restored, survivors }: Remains,
+  { restored, survivors }: RemainingNodes,
 ): Promise<void> {
   const isSentToFind = parseSteps(printed, LOST_NETWORK).some(({ comment }) => FIND_SURVIVORS.test(comment));
   const found = survivors.filter((node) => isSentToFind || node.isRunning());
@@ -106,7 +106,7 @@ async function catchUp(network: Network): Promise<void> {
   await network.waitForBlock(await readTopHeight(network));
 }
 
-function listBftActions(network: Network, operator: Operator, { restored, survivors }: Remains): Action[] {
+function listBftActions(network: Network, operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
   const started: Node[] = [];
   let afterStart: string | undefined;
 
@@ -160,11 +160,11 @@ function listBftActions(network: Network, operator: Operator, { restored, surviv
   ];
 }
 
-function listRaftActions(network: Network, operator: Operator, { restored, survivors }: Remains): Action[] {
+function listRaftActions(network: Network, operator: Operator, { restored, survivors }: RemainingNodes): Action[] {
   const nodes = [...survivors, ...restored];
 
   /** These steps are only for a cluster with a survivor. */
-  const pasteForEach = (variable: string, some: readonly Node[]) => async (command: string) => {
+  const runOnEachNode = (variable: string, some: readonly Node[]) => async (command: string) => {
     if (survivors.length === 0) return;
     for (const { datadir } of some) await operator.paste(command, { [variable]: datadir });
   };
@@ -176,9 +176,9 @@ function listRaftActions(network: Network, operator: Operator, { restored, survi
 
   return [
     [/^Raft: stop every node/, () => Promise.all(nodes.map((node) => node.stop()))],
-    [/^only if a node has survived: set SURVIVOR/, pasteForEach('SURVIVOR', survivors.slice(0, 1))],
-    [/^only if a node has survived: for every node/, pasteForEach('NODE', nodes)],
-    [/^for every survivor: put its Raft log aside/, pasteForEach('NODE', survivors)],
+    [/^only if a node has survived: set SURVIVOR/, runOnEachNode('SURVIVOR', survivors.slice(0, 1))],
+    [/^only if a node has survived: for every node/, runOnEachNode('NODE', nodes)],
+    [/^for every survivor: put its Raft log aside/, runOnEachNode('NODE', survivors)],
     [/^Give all nodes the same static-nodes.json, and start them/, startCluster],
   ];
 }

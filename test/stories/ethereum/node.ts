@@ -1,7 +1,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type SupervisedProgram, startSupervisedProgram } from '../../../src/io/process/supervised-program.ts';
-import { soon } from '../../support/processes.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import type { Driver, NodeSetup, StartOptions } from './driver.ts';
 
 export interface Block {
@@ -78,8 +78,8 @@ export function createNode(setup: NodeSetup, driver: Driver): Node {
     async init() {
       const args = driver.buildInitArgs(setup);
       if (args === undefined) return;
-      const { status, stderr: said } = await launch(args).ended;
-      if (status !== 0) throw new Error(`${name}: init exits with ${status}: ${said}`);
+      const { status, stderr } = await launch(args).ended;
+      if (status !== 0) throw new Error(`${name}: init exits with ${status}: ${stderr}`);
     },
     async installFiles(peers) {
       const keyFile = join(datadir, driver.keyFile);
@@ -90,13 +90,13 @@ export function createNode(setup: NodeSetup, driver: Driver): Node {
     async start(options = {}) {
       lastOutput = undefined;
       program = launch([...(await driver.prepareStartArgs(setup, options)), ...(options.args ?? [])]);
-      void program.ended.then(({ stderr: said }) => (lastOutput = said));
+      void program.ended.then(({ stderr }) => (lastOutput = stderr));
       const probe = () =>
         readHeight().catch((error: unknown) => {
           if (lastOutput !== undefined) throw error;
           return undefined;
         });
-      await soon(probe, `an answer of ${name}`, 20);
+      await pollUntilDefined(probe, `an answer of ${name}`, 20);
     },
     async crash() {
       process.kill(Number(await readFile(pidFile, 'utf8')), 'SIGKILL');

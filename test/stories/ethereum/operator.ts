@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 import type { Network } from './network.ts';
 import type { Node } from './node.ts';
 
@@ -30,7 +30,7 @@ export interface Operator {
 /** Writes the config: bank-a is the monitor, and all nodes must agree. */
 export async function createOperator(network: Network): Promise<Operator> {
   const { folder, clock, nodes } = network;
-  await writeFile(join(folder, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(join(folder, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
   await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(buildConfig(network)));
   let plans = 0;
 

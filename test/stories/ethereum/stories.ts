@@ -167,10 +167,10 @@ async function expectDrillToPass(operator: Operator): Promise<void> {
 async function replaceFinalBlocks(network: Network, operator: Operator): Promise<void> {
   const { nodes, payments } = network;
   const [a] = nodes;
-  await whileStopped(nodes, (node) => cp(node.datadir, `${node.datadir}-image`, { recursive: true }));
+  await withNodesStopped(nodes, (node) => cp(node.datadir, `${node.datadir}-image`, { recursive: true }));
   const replacedPayment = await network.send(a);
   const earlier = await operator.backUp();
-  await whileStopped(nodes, async (node) => {
+  await withNodesStopped(nodes, async (node) => {
     await node.lose();
     await cp(`${node.datadir}-image`, node.datadir, { recursive: true });
   });
@@ -191,7 +191,7 @@ async function replaceFinalBlocks(network: Network, operator: Operator): Promise
   await network.waitForBlock((later['head'] as { number: number }).number + 1);
 }
 
-async function whileStopped(nodes: readonly Node[], work: (node: Node) => Promise<void>): Promise<void> {
+async function withNodesStopped(nodes: readonly Node[], work: (node: Node) => Promise<void>): Promise<void> {
   await Promise.all(nodes.map((node) => node.stop()));
   await Promise.all(nodes.map(work));
   for (const node of nodes) await node.start();

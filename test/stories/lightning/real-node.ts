@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import * as z from 'zod';
 import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
-import { processes, soon } from '../../support/processes.ts';
+import { listProcesses, pollUntilDefined } from '../../support/processes.ts';
 import type { Channel, Invoice, Lightningd } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';
 
@@ -97,7 +97,7 @@ export class RealNode implements Lightningd {
       const lines = this.log.split('\n').filter((line) => !/ DEBUG |backtrace|^0x|^\t/.test(line));
       throw new Error(`lightningd has ended before ${what}:\n${lines.slice(-30).join('\n')}`);
     };
-    return soon(pollAlive, what, POLL_MS);
+    return pollUntilDefined(pollAlive, what, POLL_MS);
   }
 
   async readChannel(): Promise<PeerChannel | undefined> {
@@ -156,7 +156,7 @@ export class RealNode implements Lightningd {
   }
 
   async #findPlugin(): Promise<number> {
-    const plugins = (await processes()).filter(({ line }) => line.includes('ledgerhold-lightning-plugin'));
+    const plugins = (await listProcesses()).filter(({ line }) => line.includes('ledgerhold-lightning-plugin'));
     const parent = new RegExp(`^PPid:\\s+${this.#child.pid}$`, 'm');
     const own = plugins.find(
       ({ pid }) => existsSync(`/proc/${pid}`) && parent.test(readFileSync(`/proc/${pid}/status`, 'utf8')),

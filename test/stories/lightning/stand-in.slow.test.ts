@@ -1,5 +1,5 @@
 import { describe } from '@jest/globals';
-import { createStandInNetwork } from './stand-in.ts';
+import { createMockNetwork } from './stand-in.ts';
 import { defineStories } from './stories.ts';
 
-describe('Core Lightning, on the stand-in', () => defineStories(createStandInNetwork));
+describe('Core Lightning, on the stand-in', () => defineStories(createMockNetwork));

@@ -29,10 +29,10 @@ interface PeerState {
 }
 
 /** A model of lightningd with the real plugin, and a peer that punishes a revoked commitment. */
-export async function createStandInNetwork(): Promise<Network> {
-  const nodes: StandInNode[] = [];
+export async function createMockNetwork(): Promise<Network> {
+  const nodes: MockLightningd[] = [];
   const state: PeerState = { commitment: 0, balance: PUSHED_SAT };
-  const find = (node: Lightningd): StandInNode => nodes.find((each) => each === node) as StandInNode;
+  const find = (node: Lightningd): MockLightningd => nodes.find((each) => each === node) as MockLightningd;
   return {
     peer: {
       openChannel: async (node) => {
@@ -47,7 +47,7 @@ export async function createStandInNetwork(): Promise<Network> {
       start: async () => {},
     },
     start: async (dir) => {
-      const node = new StandInNode(join(dir, 'regtest'), state);
+      const node = new MockLightningd(join(dir, 'regtest'), state);
       nodes.push(node);
       await node.start();
       return node;
@@ -63,7 +63,7 @@ export async function createStandInNetwork(): Promise<Network> {
   };
 }
 
-class StandInNode implements Lightningd {
+class MockLightningd implements Lightningd {
   readonly id: string;
   readonly #folder: string;
   readonly #peer: PeerState;

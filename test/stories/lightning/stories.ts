@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { soon } from '../../support/processes.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import { type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
 import { Operator } from './operator.ts';
 
@@ -10,7 +10,7 @@ const PAYMENT_SAT = 30_000;
 /** What sweeping the outputs of one's own close may cost. */
 const MAX_FEE_SAT = 10_000;
 
-const balanceAfter = (payments: number): number => PUSHED_SAT + payments * PAYMENT_SAT;
+const getExpectedBalance = (payments: number): number => PUSHED_SAT + payments * PAYMENT_SAT;
 
 /** Each story begins with a node `old` that has a channel, one payment, a replica and a set. */
 export function defineStories(createNetwork: () => Promise<Network>): void {
@@ -65,24 +65,27 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
     });
     await operator.follow('new', restored);
     const node = await start('new');
-    expect(await node.hearPeer()).toEqual({ balanceSat: balanceAfter(1), hasLostState: false });
+    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(1), hasLostState: false });
     await expect(start('old')).rejects.toThrow('restored on another machine');
     expect(await pay(node)).toBe(true);
-    expect(await node.hearPeer()).toEqual({ balanceSat: balanceAfter(2), hasLostState: false });
+    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
     expect(await operator.backUp('new')).toMatchObject({ code: 'SEALED', verdict: 'proven' });
     expect(await operator.query('new', 'status')).toMatchObject({ code: 'IN_STEP', nodeId: old.id });
   });
 
   test('a payment while lightningd stops is restored: a close while the peer is away costs no penalty', async () => {
     await payWhileStopping('command');
-    await soon(async () => (await operator.query('old', 'status'))['connected'] === false || undefined, 'its end');
+    await pollUntilDefined(
+      async () => (await operator.query('old', 'status'))['connected'] === false || undefined,
+      'its end',
+    );
     const restored = await restoreOnNewMachine();
     await network.peer.stop();
     await operator.follow('new', restored);
     const node = await start('new');
     await node.forceClose();
     await network.peer.start();
-    await expectFunds(node, balanceAfter(2));
+    await expectFunds(node, getExpectedBalance(2));
     expect(restored.stdout).not.toContain('cannot know');
   });
 
@@ -100,7 +103,7 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
       expect(await node.hearPeer()).toMatchObject({ hasLostState: true });
       await network.peer.forceClose();
     }
-    await expectFunds(node, balanceAfter(2));
+    await expectFunds(node, getExpectedBalance(2));
     expect(restored.stdout).toContain('cannot know how the old node ended');
   });
 
@@ -117,7 +120,7 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
       const node = await start('new');
       await node.recover();
       await network.peer.forceClose();
-      await expectFunds(node, balanceAfter(2));
+      await expectFunds(node, getExpectedBalance(2));
     },
   );
 
@@ -125,7 +128,7 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
     const setBack = await operator.copyReplica();
     expect(await pay(old)).toBe(true);
     await setBack();
-    await soon(
+    await pollUntilDefined(
       async () => (await operator.query('old', 'status'))['code'] === 'NOT_RESTORABLE' || undefined,
       'an alarm',
     );
@@ -135,7 +138,7 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
     expect(await operator.query('old', 'snapshot')).toMatchObject({ code: 'STORED' });
     operator.lose('old');
     await operator.follow('new', await operator.run('new', 'restore'));
-    expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: balanceAfter(2), hasLostState: false });
+    expect(await (await start('new')).hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
   });
 
   test('another node under the same name replaces nothing, and the first one starts again unattended', async () => {
@@ -147,12 +150,12 @@ export function defineStories(createNetwork: () => Promise<Network>): void {
     await other.stop();
     const refusal = `the replica keeps the node ${old.id}`;
     expect((await operator.run('other', 'snapshot')).stderr).toContain(refusal);
-    const config = (machine: string) => join(operator.dir(machine), 'regtest/config');
-    appendFileSync(config('other'), readFileSync(config('old')));
+    const getConfigPath = (machine: string) => join(operator.dir(machine), 'regtest/config');
+    appendFileSync(getConfigPath('other'), readFileSync(getConfigPath('old')));
     await expect(start('other')).rejects.toThrow(refusal);
     expect(await operator.query('old', 'check --rows')).toMatchObject({ code: 'GUARDED', open: [] });
     const node = await start('old');
     expect(await pay(node)).toBe(true);
-    expect(await node.hearPeer()).toEqual({ balanceSat: balanceAfter(2), hasLostState: false });
+    expect(await node.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
   });
 }

@@ -12,7 +12,7 @@ export interface Machine {
 
 export const locateFolder = ({ home }: Machine): string => join(home, '.multichain', CHAIN);
 
-export type Ended = Omit<CliResult, 'exit'> & { readonly exit: number };
+export type CommandResult = Omit<CliResult, 'exit'> & { readonly exit: number };
 
 /** MultiChain's programs, for one chain. The nodes that run are connected to each other. */
 export interface Driver {
@@ -25,7 +25,7 @@ export interface Driver {
   /** Resolves when the node has ended. `SIGKILL`: as a power cut. */
   stop(machine: Machine, signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
   /** `ledgerhold ARGS`. */
-  ledgerhold(args: readonly string[], options: Pick<CliOptions, 'cwd' | 'env'>): Promise<Ended>;
+  ledgerhold(args: readonly string[], options: Pick<CliOptions, 'cwd' | 'env'>): Promise<CommandResult>;
   /** Waits for a large fraction of one block time. */
   pass(): Promise<void>;
   /** In place of `sleep`, for pauses that only real programs need. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { CHAIN, type Driver, type Ended, locateFolder, type Machine } from './driver.ts';
+import { CHAIN, type CommandResult, type Driver, locateFolder, type Machine } from './driver.ts';
 
 const ASSET = 'EUR';
 const ISSUED = 1000;
@@ -182,7 +182,7 @@ export class Lab implements AsyncDisposable {
     await writeFile(join(this.cwd, 'ledgerhold.yaml'), text);
   }
 
-  ledgerhold(...args: string[]): Promise<Ended> {
+  ledgerhold(...args: string[]): Promise<CommandResult> {
     return this.driver.ledgerhold(args, { cwd: this.cwd, env: { ...process.env, PASSPHRASE } });
   }
 
@@ -192,7 +192,7 @@ export class Lab implements AsyncDisposable {
   }
 
   /** Plans and applies a restore into the node of the config. */
-  async restore(...flags: string[]): Promise<Ended> {
+  async restore(...flags: string[]): Promise<CommandResult> {
     await rm(join(this.cwd, 'plan.json'), { force: true });
     expect(await this.ledgerhold('restore', 'plan', '--out', 'plan.json')).toMatchObject({ exit: 0 });
     return await this.ledgerhold('restore', 'apply', 'plan.json', '--fenced', ...flags);

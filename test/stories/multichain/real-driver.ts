@@ -40,7 +40,7 @@ export function openRealDriver(multichaind: string): Driver {
   };
   const cli: Driver['cli'] = (machine, args) =>
     run('multichain-cli', machine, [`-rpcport=${machine.rpcPort}`, ...args]);
-  const answers = (machine: Machine): Promise<boolean> =>
+  const isResponding = (machine: Machine): Promise<boolean> =>
     cli(machine, [CHAIN, 'getblockcount']).then(
       () => true,
       () => false,
@@ -66,7 +66,7 @@ export function openRealDriver(multichaind: string): Driver {
     child.once('close', () => running.get(machine) === child && running.delete(machine));
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += String(data)));
-    while (running.has(machine) && !(output.includes('Node ready') && (await answers(machine)))) await sleep(100);
+    while (running.has(machine) && !(output.includes('Node ready') && (await isResponding(machine)))) await sleep(100);
     await connect();
     return output;
   }

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { listPermitted, makeId, replay, viewChain } from '../../fakes/multichain/blocks.ts';
-import { keyOf, type OwnKey, readKey } from '../../fakes/multichain/codec.ts';
+import { createChainView, listPermitted, makeId, replay } from '../../fakes/multichain/blocks.ts';
+import { deriveKey, readKey, type WalletKey } from '../../fakes/multichain/codec.ts';
 import { type Disk, type Member, makeMesh } from '../../fakes/multichain/mesh.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
@@ -16,7 +16,7 @@ const ALL_PERMISSIONS = ['connect', 'send', 'receive', 'issue', 'create', 'mine'
 /** Size of the mock's initial `wallet.dat`. A shorter file counts as damaged. */
 const WALLET_BYTES = 1000;
 
-export function openStandInDriver(): Driver {
+export function openMockDriver(): Driver {
   const { parameters } = makeNetwork(0, CHAIN).chain;
   let mesh = makeMesh(parameters, 0);
   let genesis: Disk['blocks'] = [];
@@ -24,7 +24,7 @@ export function openStandInDriver(): Driver {
   const disks = new Map<string, Disk>();
   const running = new Map<Machine, { readonly member: Member; readonly lock: DatabaseSync }>();
 
-  async function makeDisk(folder: string, key: OwnKey): Promise<void> {
+  async function makeDisk(folder: string, key: WalletKey): Promise<void> {
     for (const name of ['blocks', 'chainstate', 'permissions.db', 'entities.db']) {
       await mkdir(join(folder, name), { recursive: true });
     }
@@ -55,7 +55,7 @@ export function openStandInDriver(): Driver {
     const folder = locateFolder(machine);
     if (!existsSync(folder)) {
       const given = readKey(readOption(args, 'initprivkey') ?? '', parameters);
-      await makeDisk(folder, given ?? keyOf(randomBytes(32), parameters));
+      await makeDisk(folder, given ?? deriveKey(randomBytes(32), parameters));
     }
     const disk = disks.get(await readFile(join(folder, 'params.dat'), 'utf8'));
     if (disk === undefined) throw new Error(`no node was made in ${folder}`);
@@ -69,7 +69,7 @@ export function openStandInDriver(): Driver {
       return 'wallet encrypted; server stopping';
     };
     const node = await startNode({
-      chain: viewChain(parameters, () => disk.blocks),
+      chain: createChainView(parameters, () => disk.blocks),
       password: readOption(options, 'rpcpassword') ?? '',
       port: machine.rpcPort,
       wallet: disk.wallet,
@@ -107,7 +107,7 @@ export function openStandInDriver(): Driver {
     start,
     stop,
     create: async (machine, miningDiversity) => {
-      const key = keyOf(randomBytes(32), parameters);
+      const key = deriveKey(randomBytes(32), parameters);
       const grant = { kind: 'grant', address: key.address, types: ALL_PERMISSIONS, txid: makeId() } as const;
       genesis = [{ hash: makeId(), miner: key.address, transactions: [grant] }];
       mesh = makeMesh(parameters, miningDiversity);

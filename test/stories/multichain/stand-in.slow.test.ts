@@ -1,6 +1,6 @@
 import { describe } from '@jest/globals';
 import '../../support/no-pauses.ts';
-import { openStandInDriver } from './stand-in-driver.ts';
+import { openMockDriver } from './stand-in-driver.ts';
 import { defineStories } from './stories.ts';
 
-describe('MultiChain, on the stand-in', () => defineStories(openStandInDriver));
+describe('MultiChain, on the stand-in', () => defineStories(openMockDriver));

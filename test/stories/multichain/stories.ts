@@ -1,7 +1,7 @@
 import { appendFile, mkdir, readdir, readFile, rename, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { blocksOf, hasTools } from '../../support/multichain-shell.ts';
+import { extractShellBlocks, hasTools } from '../../support/multichain-shell.ts';
 import { CHAIN, locateFolder, type Machine, type OpenDriver } from './driver.ts';
 import { type Lab, openLab, PASSPHRASE } from './lab.ts';
 import { openTerminal } from './terminal.ts';
@@ -275,7 +275,7 @@ async function followExample(lab: Lab): Promise<void> {
     'rpcpassword of the standby': await lab.readPassword(standby),
   };
   const text = await readFile(join(import.meta.dirname, '../../../examples/multichain/README.md'), 'utf8');
-  const blocks = blocksOf(Object.entries(values).reduce((all, [from, to]) => all.replaceAll(from, to), text));
+  const blocks = extractShellBlocks(Object.entries(values).reduce((all, [from, to]) => all.replaceAll(from, to), text));
   expect(blocks).toHaveLength(7);
   const [setUp = '', backUp, onStandby = '', sync, newNode = '', restore, resume] = blocks;
   await using here = await openTerminal(lab.driver, master);

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { bodyOf, serve } from '../../support/loopback.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
 import type { Driver, Machine } from './driver.ts';
 
 /** A shell on a machine, for commands as a person pastes them. */
@@ -34,7 +34,9 @@ export async function openTerminal(driver: Driver, machine: Machine): Promise<Te
     },
   };
   const server = await serve(async (request, response) => {
-    const [MULTICHAIN_RPC_PASSWORD, STANDBY_RPC_PASSWORD, ...args] = (await bodyOf(request)).trimEnd().split('\n');
+    const [MULTICHAIN_RPC_PASSWORD, STANDBY_RPC_PASSWORD, ...args] = (await readRequestBody(request))
+      .trimEnd()
+      .split('\n');
     const program = programs[request.url?.slice(1) ?? ''];
     try {
       response.end(await program?.(args, { MULTICHAIN_RPC_PASSWORD, STANDBY_RPC_PASSWORD }));

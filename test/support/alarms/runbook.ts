@@ -6,7 +6,7 @@ import { type AlarmName, getRunbookPath } from '../../../src/core/alarms/alarms.
 const ROOT = join(import.meta.dirname, '../../..');
 
 /** The commands of one section of a runbook, a block each, as they are printed. */
-export async function commandsOf(alarm: AlarmName, section: 'Look' | 'Do'): Promise<string[]> {
+export async function readRunbookCommands(alarm: AlarmName, section: 'Look' | 'Do'): Promise<string[]> {
   const text = await readFile(join(ROOT, getRunbookPath(alarm)), 'utf8');
   const [, part = ''] = text.split(`## ${section}\n`);
   const own = part.split(/^## /m)[0] ?? '';
@@ -16,7 +16,7 @@ export async function commandsOf(alarm: AlarmName, section: 'Look' | 'Do'): Prom
 }
 
 /** Somebody who knows the names of the network and the node, and has a shell with these programs. */
-export interface Reader {
+export interface RunbookReader {
   readonly env: NodeJS.ProcessEnv;
   readonly cwd: string;
   /** What stands for a placeholder, by its name, such as `NETWORK`. */
@@ -30,15 +30,16 @@ export interface Reader {
  * what was known or has been seen. Resolves to all that was seen. Rejects where a command fails, or nothing was seen that
  * could be put in.
  */
-export async function look(alarm: AlarmName, reader: Reader): Promise<string> {
+export async function runLookSection(alarm: AlarmName, reader: RunbookReader): Promise<string> {
   let seen = '';
-  for (const block of await commandsOf(alarm, 'Look')) {
-    for (const command of block.split(/(?<!\\|\|)\n(?! )/)) seen += await typed(put(command, reader, seen), reader);
+  for (const block of await readRunbookCommands(alarm, 'Look')) {
+    for (const command of block.split(/(?<!\\|\|)\n(?! )/))
+      seen += await runShellCommand(fillPlaceholders(command, reader, seen), reader);
   }
   return seen;
 }
 
-function put(command: string, { knows, finds = {} }: Reader, seen: string): string {
+function fillPlaceholders(command: string, { knows, finds = {} }: RunbookReader, seen: string): string {
   return command.replaceAll(/\b[A-Z]{2,}(?:_[A-Z]+)*(?=\b|_[A-Z]?[a-z])/g, (word) => {
     const found = finds[word];
     if (found === undefined) return knows[word] ?? word;
@@ -49,7 +50,10 @@ function put(command: string, { knows, finds = {} }: Reader, seen: string): stri
 }
 
 /** Resolves to all that a command says. */
-export async function typed(command: string, { env, cwd }: Pick<Reader, 'env' | 'cwd'>): Promise<string> {
+export async function runShellCommand(
+  command: string,
+  { env, cwd }: Pick<RunbookReader, 'env' | 'cwd'>,
+): Promise<string> {
   const child = spawn('sh', ['-eu', '-c', command], { env, cwd, stdio: ['ignore', 'pipe', 'pipe'] });
   const said: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => said.push(chunk));

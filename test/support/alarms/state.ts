@@ -24,14 +24,14 @@ export interface AlarmProperties {
 }
 
 /** Alarms for each of these are in stacks of their own, not in that of a node's backups. */
-export const ELSEWHERE: readonly string[] = ['chain', 'members', 'drilled node', 'drills'];
+export const OTHER_STACK_SCOPES: readonly string[] = ['chain', 'members', 'drilled node', 'drills'];
 
 /** Which alarm of the table an alarm is: the one part of its name that is all in capital letters. */
-export const alarmIn = (alarmName: string): string =>
+export const parseAlarmKind = (alarmName: string): string =>
   /(?<=_|^)[A-Z]+(_[A-Z]+)*(?=_|$)/.exec(alarmName)?.[0] ?? alarmName;
 
 /** Metrics in lines of a log, by the embedded metric format's own specification. */
-export function embeddedMetrics(lines: readonly string[]): Datapoint[] {
+export function parseEmbeddedMetrics(lines: readonly string[]): Datapoint[] {
   return lines.flatMap((line) => {
     const json = JSON.parse(line) as Record<string, unknown> & {
       _aws?: { CloudWatchMetrics: { Namespace: string; Dimensions: string[][]; Metrics: { Name: string }[] }[] };
@@ -54,18 +54,18 @@ export function embeddedMetrics(lines: readonly string[]): Datapoint[] {
  * that our alarms need: a metric is its namespace, name and exact dimensions; a period without a value is what the alarm
  * says of missing data.
  */
-export function stateOf(alarm: AlarmProperties, periods: readonly (readonly Datapoint[])[]): 'ALARM' | 'OK' {
+export function evaluateAlarm(alarm: AlarmProperties, periods: readonly (readonly Datapoint[])[]): 'ALARM' | 'OK' {
   const window = periods.slice(-alarm.EvaluationPeriods);
   if (window.length < alarm.EvaluationPeriods) throw new Error('fewer periods than are evaluated');
-  const verdicts = window.map((points) => breaches(alarm, points));
+  const verdicts = window.map((points) => isBreaching(alarm, points));
   const needed = alarm.DatapointsToAlarm ?? alarm.EvaluationPeriods;
   if (alarm.TreatMissingData === 'ignore' && verdicts.every((each) => each === undefined)) return 'OK';
   const missing = alarm.TreatMissingData === 'breaching';
   return verdicts.filter((each) => each ?? missing).length >= needed ? 'ALARM' : 'OK';
 }
 
-function breaches(alarm: AlarmProperties, points: readonly Datapoint[]): boolean | undefined {
-  const values = points.filter((point) => isOf(alarm, point)).map(({ value }) => value);
+function isBreaching(alarm: AlarmProperties, points: readonly Datapoint[]): boolean | undefined {
+  const values = points.filter((point) => matchesAlarmMetric(alarm, point)).map(({ value }) => value);
   if (values.length === 0) return undefined;
   const value = STATISTICS[alarm.Statistic]?.(values);
   if (value === undefined) throw new Error(`no such statistic: ${alarm.Statistic}`);
@@ -80,7 +80,7 @@ const STATISTICS: Readonly<Record<string, (values: readonly number[]) => number>
   Sum: (values) => values.reduce((sum, value) => sum + value, 0),
 };
 
-export function isOf(alarm: AlarmProperties, { namespace, name, dimensions }: Datapoint): boolean {
+export function matchesAlarmMetric(alarm: AlarmProperties, { namespace, name, dimensions }: Datapoint): boolean {
   if (alarm.Namespace !== namespace || alarm.MetricName !== name) return false;
   const named = Object.fromEntries(alarm.Dimensions.map(({ Name, Value }) => [Name, Value]));
   const names = Object.keys(named);

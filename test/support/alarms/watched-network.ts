@@ -4,12 +4,12 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { PROGRAM } from '../cli/world.ts';
-import { COMMON, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
-import { BIN, programsOf } from '../emulators/emulator.ts';
+import { COMMON_CONFIG, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
+import { BIN, findEmulatorBin } from '../emulators/emulator.ts';
 import type { Ministack } from '../emulators/ministack.ts';
 import { changeSchedule, listSchedules, type Scheduled } from '../emulators/scheduler.ts';
-import type { Reader } from './runbook.ts';
-import { type AlarmProperties, type Datapoint, embeddedMetrics, stateOf } from './state.ts';
+import type { RunbookReader } from './runbook.ts';
+import { type AlarmProperties, type Datapoint, evaluateAlarm, parseEmbeddedMetrics } from './state.ts';
 
 const run = promisify(execFile);
 
@@ -26,15 +26,15 @@ export interface WatchedNetwork {
   setSchedule(schedule: Scheduled, State: 'ENABLED' | 'DISABLED'): Promise<void>;
   /** What the watchdog is told of the network, such as the ARNs of its keys. */
   readonly watched: Readonly<Record<string, string>>;
-  readonly reader: Pick<Reader, 'env' | 'cwd'>;
+  readonly reader: Pick<RunbookReader, 'env' | 'cwd'>;
 }
 
 /** `nodes`: as in the config that was deployed; without them the operator has none to ask about. */
-export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Promise<WatchedNetwork> {
-  const reader = await operator(network, nodes);
-  const aws = aboutAws(network.ministack);
+export async function createWatchedNetwork(network: DeployedNetwork, nodes = ''): Promise<WatchedNetwork> {
+  const reader = await setUpOperatorShell(network, nodes);
+  const aws = createAwsCli(network.ministack);
   const schedules = () => listSchedules(network.ministack);
-  const alarms = await alarmsOf(network);
+  const alarms = await readDeployedAlarms(network);
   const watchdog = (await schedules()).find(({ ScheduleExpression }) => ScheduleExpression === 'rate(5 minutes)');
   if (watchdog === undefined) throw new Error('nothing is scheduled every five minutes');
   const { LoggingConfig, Environment } = await aws<FunctionConfiguration>(
@@ -53,7 +53,10 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
       for (let attempt = 1; ; attempt += 1) {
         const since = Date.now();
         await invoke(network.ministack, watchdog.Target);
-        const raised = raisedBy(alarms, embeddedMetrics(await linesSince(aws, LoggingConfig.LogGroup, since)));
+        const raised = listRaisedAlarms(
+          alarms,
+          parseEmbeddedMetrics(await fetchLogLines(aws, LoggingConfig.LogGroup, since)),
+        );
         if (attempt === 3 || !raised.includes('WATCHDOG_SILENT')) return raised;
       }
     },
@@ -64,7 +67,7 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
         '--log-group-name-pattern',
         step,
       );
-      const lines = await linesSince(aws, logGroups[0]?.logGroupName ?? step, 0);
+      const lines = await fetchLogLines(aws, logGroups[0]?.logGroupName ?? step, 0);
       return lines.map((line) => (JSON.parse(line) as { message: string }).message);
     },
     setSchedule: (schedule, State) => changeSchedule(network.ministack, schedule, { State }),
@@ -72,30 +75,33 @@ export async function watchedNetwork(network: DeployedNetwork, nodes = ''): Prom
 }
 
 /** `aws …` where the programs are that the suite brings. */
-export const aboutAws =
+export const createAwsCli =
   ({ env, home }: Ministack): WatchedNetwork['aws'] =>
   async (...args) => {
     const environment = { ...env, HOME: home, AWS_EC2_METADATA_DISABLED: 'true' };
-    const { stdout } = await run(join(programsOf('aws-cli') ?? '', 'aws'), [...args, '--output', 'json'], {
+    const { stdout } = await run(join(findEmulatorBin('aws-cli') ?? '', 'aws'), [...args, '--output', 'json'], {
       env: environment,
     });
     return stdout.trim() === '' ? undefined : JSON.parse(stdout);
   };
 
 /** Who was told to write the stack's outputs into the config (docs/deploy.md), with the commands that runbooks name. */
-async function operator({ ministack, app }: DeployedNetwork, nodes: string): Promise<WatchedNetwork['reader']> {
+async function setUpOperatorShell(
+  { ministack, app }: DeployedNetwork,
+  nodes: string,
+): Promise<WatchedNetwork['reader']> {
   const cwd = join(ministack.home, 'operator');
   const bin = join(ministack.home, 'operator/bin');
   await mkdir(bin, { recursive: true });
   const [bucket, prefix] = (await app.output('Vault')).replace('s3://', '').split('/');
-  const config = COMMON.replace('{ folder: ./vault }', `{ s3: { bucket: ${bucket}, prefix: ${prefix} } }`).replace(
-    '{ keyFile: ./signing-key.pem }',
-    `{ kms: '${await app.output('SigningKey')}' }`,
-  );
+  const config = COMMON_CONFIG.replace(
+    '{ folder: ./vault }',
+    `{ s3: { bucket: ${bucket}, prefix: ${prefix} } }`,
+  ).replace('{ keyFile: ./signing-key.pem }', `{ kms: '${await app.output('SigningKey')}' }`);
   await writeFile(join(cwd, 'ledgerhold.yaml'), `${config}nodes:\n${nodes}`);
   await writeFile(join(bin, 'ledgerhold'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
   await chmod(join(bin, 'ledgerhold'), 0o755);
-  await symlink(join(programsOf('aws-cli') ?? '', 'aws'), join(bin, 'aws'));
+  await symlink(join(findEmulatorBin('aws-cli') ?? '', 'aws'), join(bin, 'aws'));
   const PATH = [bin, BIN, process.env['PATH']].join(delimiter);
   return { cwd, env: { ...ministack.env, PATH, HOME: ministack.home, AWS_EC2_METADATA_DISABLED: 'true' } };
 }
@@ -116,7 +122,7 @@ interface FunctionConfiguration {
 }
 
 /** Lines of JSON. */
-async function linesSince(aws: WatchedNetwork['aws'], group: string, since: number): Promise<string[]> {
+async function fetchLogLines(aws: WatchedNetwork['aws'], group: string, since: number): Promise<string[]> {
   const { events } = await aws<{ events: { message: string }[] }>(
     'logs',
     'filter-log-events',
@@ -129,7 +135,7 @@ async function linesSince(aws: WatchedNetwork['aws'], group: string, since: numb
 }
 
 /** Those of the template that is deployed whose metrics are ours. */
-async function alarmsOf({ ministack }: DeployedNetwork): Promise<AlarmProperties[]> {
+async function readDeployedAlarms({ ministack }: DeployedNetwork): Promise<AlarmProperties[]> {
   const template = await readFile(join(ministack.home, 'cdk.out', `${STACK}.template.json`), 'utf8');
   const { Resources } = JSON.parse(template) as { Resources: Record<string, { Type: string; Properties: unknown }> };
   return Object.values(Resources)
@@ -138,8 +144,8 @@ async function alarmsOf({ ministack }: DeployedNetwork): Promise<AlarmProperties
     .filter(({ Namespace }) => Namespace === 'Ledgerhold');
 }
 
-const raisedBy = (alarms: readonly AlarmProperties[], metrics: readonly Datapoint[]): string[] =>
+const listRaisedAlarms = (alarms: readonly AlarmProperties[], metrics: readonly Datapoint[]): string[] =>
   alarms
-    .filter((alarm) => stateOf(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
+    .filter((alarm) => evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
     .map(({ AlarmName }) => AlarmName.replace('ledgerhold-acme_', ''))
     .toSorted();

@@ -20,16 +20,16 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { newKeys, toyProtocol } from '../sets/toy-sets.ts';
-import { type Datapoint, embeddedMetrics } from './state.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { generateKeys, toyProtocol } from '../sets/toy-sets.ts';
+import { type Datapoint, parseEmbeddedMetrics } from './state.ts';
 import { CREDENTIALS } from './watched-stack.ts';
 
 export const KEYS = ['signing', 'envelope', 'bucket'].map((id) => `arn:aws:kms:eu-central-1:111111111111:key/${id}`);
 export const IDENTITIES_KEY = 'arn:aws:kms:eu-central-1:111111111111:key/identities';
 export const IDENTITIES = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:identities-AbCdEf';
 
-export const watchedToy = (node = 'toy-1'): WatchedNode =>
+export const createWatchedToyNode = (node = 'toy-1'): WatchedNode =>
   WatchedNode.parse({
     node,
     everySeconds: 14_400,
@@ -40,10 +40,10 @@ export const watchedToy = (node = 'toy-1'): WatchedNode =>
   });
 
 /** A deployed watchdog but for the deployment: its ports are those of AWS, over HTTP, and its numbers those of its log. */
-export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()]) {
+export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [createWatchedToyNode()]) {
   const s3 = await startFaultyS3();
   const account = await startAwsAccount();
-  const keys = newKeys();
+  const keys = generateKeys();
   const at = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
   const there = { ...at, endpoint: account.endpoint, maxAttempts: 1 };
   const client = createS3Client({ ...at, endpoint: s3.endpoint });
@@ -51,12 +51,12 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
   const der = createPublicKey(keys.publicKey).export({ type: 'spki', format: 'der' });
   for (const arn of [...KEYS, IDENTITIES_KEY]) account.keys.set(arn, { state: 'Enabled', publicKey: der });
   for (const arn of [CREDENTIALS, IDENTITIES]) account.secrets.set(arn, { versions: { one: ['AWSCURRENT'] } });
-  const rds = fakeRds({ now: () => world.now });
+  const rds = createFakeRds({ now: () => world.now });
   const rdsServer = await rds.serve({ maxAttempts: 1 });
   const world = { s3, account, rds, keys, vault: vault as Vault, now: new Date('2026-11-01T08:10:00Z') };
   const kms = new KMSClient(there);
   const secrets = new SecretsManagerClient(there);
-  const portsOf = (): WatchdogPorts => ({
+  const createPorts = (): WatchdogPorts => ({
     vault: world.vault,
     clock: { now: () => world.now },
     lookupProtocol: () => toyProtocol,
@@ -74,23 +74,23 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
     snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rdsServer.client),
   });
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
-  const handler = serve(watchdog, run, portsOf, environment);
+  const handler = serve(watchdog, run, createPorts, environment);
   const network = NetworkName.parse('toy-net');
   /** One turn: all that it emitted, and all that it logged. */
   const turn = async (): Promise<{ metrics: Datapoint[]; log: string[] }> => {
-    const lines = await written(() =>
+    const lines = await captureOutputLines(() =>
       handler({ network, snapshots: true, ofNetwork: true, nodes, keys: [IDENTITIES_KEY] }),
     );
-    return { metrics: embeddedMetrics(lines), log: lines.filter((line) => !line.includes('"_aws"')) };
+    return { metrics: parseEmbeddedMetrics(lines), log: lines.filter((line) => !line.includes('"_aws"')) };
   };
   const stop = async () => void (await Promise.all([s3.stop(), account.stop(), rdsServer[Symbol.asyncDispose]()]));
   return Object.assign(world, { turn, stop });
 }
 
-export type WatchedWorld = Awaited<ReturnType<typeof watchedWorld>>;
+export type WatchdogFixture = Awaited<ReturnType<typeof startWatchdogFixture>>;
 
 /** The lines that `act` writes, whether it fails or not. */
-async function written(act: () => Promise<unknown>): Promise<string[]> {
+async function captureOutputLines(act: () => Promise<unknown>): Promise<string[]> {
   const chunks: string[] = [];
   const spies = [process.stdout, process.stderr].map((stream) =>
     jest.spyOn(stream, 'write').mockImplementation((text) => chunks.push(String(text)) > 0),

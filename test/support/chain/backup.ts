@@ -5,7 +5,7 @@ import { createChainRuntime } from '../../../src/features/backup/runtime/chain.t
 import { openChainSource } from '../../../src/protocols/ethereum/nodes/open-chain-source.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
 import type { Keys } from '../sets/toy-sets.ts';
-import { emitted } from '../workflows.ts';
+import { loadBuiltWorkflow } from '../workflows.ts';
 import type { GethNode } from './geth.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -39,11 +39,11 @@ export async function backUpChain(nodes: readonly GethNode[], backup: ChainBacku
     },
     clock,
   );
-  const workflow = createChainRuntime(emitted('chain'), {
+  const workflow = createChainRuntime(loadBuiltWorkflow('chain'), {
     vault,
     clock,
     signer: keys.signer,
-    holderGone: () => false,
+    isHolderGone: () => false,
     openChain: async () => source,
     blocksPerFile: () => blocksPerFile,
   });

@@ -1,11 +1,11 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { type EthereumNode, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
-import { newKeys } from '../sets/toy-sets.ts';
-import { branch } from './toy-network.ts';
-import { toyChain } from './writer.ts';
+import { generateKeys } from '../sets/toy-sets.ts';
+import { buildBranch } from './toy-network.ts';
+import { buildToyChain } from './writer.ts';
 
 /** A folder with a configuration of one chain whose node answers on loopback, and the command line in it. */
 export interface ChainCli extends AsyncDisposable {
@@ -17,10 +17,10 @@ export interface ChainCli extends AsyncDisposable {
   configure(more: string): Promise<void>;
 }
 
-export async function chainCli(blocks: number, now?: () => Date): Promise<ChainCli> {
-  const node = await ethereumNode({ blocks: (await toyChain(branch(blocks, 1))).blocks });
+export async function startChainCli(blocks: number, now?: () => Date): Promise<ChainCli> {
+  const node = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(blocks, 1))).blocks });
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-chain-'));
-  const keys = newKeys();
+  const keys = generateKeys();
   await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   await writeFile(join(cwd, 'public-key.pem'), keys.publicKey);
   const configure = (more: string) =>

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { type GethNode, geth, startGeth } from './geth.ts';
+import { type GethNode, runGeth, startGeth } from './geth.ts';
 
 /** Three signers of one chain, a block a second, on this machine. */
 export interface CliqueNetwork {
@@ -22,22 +22,23 @@ export async function startClique(binary: string, folder: string): Promise<Cliqu
   const password = join(folder, 'password');
   await writeFile(password, 'of this test');
   const signers: { readonly datadir: string; readonly address: string }[] = [];
-  for (const name of ['one', 'two', 'three']) signers.push(await newSigner(binary, join(folder, name), password));
+  for (const name of ['one', 'two', 'three'])
+    signers.push(await createSignerAccount(binary, join(folder, name), password));
   const genesis = join(folder, 'genesis.json');
-  await writeFile(genesis, JSON.stringify(cliqueGenesis(signers.map(({ address }) => address))));
+  await writeFile(genesis, JSON.stringify(buildCliqueGenesis(signers.map(({ address }) => address))));
   const nodes: GethNode[] = [];
   const stop = async () => void (await Promise.all(nodes.map((node) => node.stop())));
   try {
     for (const { datadir, address } of signers) {
-      await geth(binary, [SCHEME, '--datadir', datadir, 'init', genesis]);
+      await runGeth(binary, [SCHEME, '--datadir', datadir, 'init', genesis]);
       nodes.push(await startSigner(binary, datadir, address, password));
     }
-    await introduce(nodes);
+    await connectPeers(nodes);
     const restart = async (n: number) => {
       const signer = signers[n];
       if (signer === undefined) throw new RangeError(`there is no signer ${n}`);
       nodes[n] = await startSigner(binary, signer.datadir, signer.address, password);
-      await introduce(nodes);
+      await connectPeers(nodes);
     };
     return { nodes, genesis, restart, stop };
   } catch (error) {
@@ -46,11 +47,11 @@ export async function startClique(binary: string, folder: string): Promise<Cliqu
   }
 }
 
-async function newSigner(binary: string, datadir: string, password: string) {
+async function createSignerAccount(binary: string, datadir: string, password: string) {
   await mkdir(datadir, { recursive: true });
   const key = join(datadir, 'signer.key');
   await writeFile(key, randomBytes(32).toString('hex'), { mode: 0o600 });
-  const out = await geth(binary, [
+  const out = await runGeth(binary, [
     '--datadir',
     datadir,
     '--lightkdf',
@@ -92,7 +93,7 @@ async function startSigner(binary: string, datadir: string, address: string, pas
 }
 
 /** `static-nodes.json` is ignored by this version. */
-async function introduce(nodes: readonly GethNode[]): Promise<void> {
+async function connectPeers(nodes: readonly GethNode[]): Promise<void> {
   for (const node of nodes) {
     const { enode } = (await node.ask('admin_nodeInfo')) as { enode: string };
     for (const other of nodes) if (other !== node) await other.ask('admin_addPeer', enode);
@@ -102,7 +103,7 @@ async function introduce(nodes: readonly GethNode[]): Promise<void> {
 const forks = ['homestead', 'eip150', 'eip155', 'eip158', 'byzantium', 'constantinople', 'petersburg', 'istanbul'];
 
 /** Signers stand in the extra data in ascending order, between 32 bytes of vanity and 65 for a seal. */
-const cliqueGenesis = (signers: readonly string[]) => ({
+const buildCliqueGenesis = (signers: readonly string[]) => ({
   config: {
     chainId: CHAIN_ID,
     clique: { period: 1, epoch: 30_000 },

@@ -4,7 +4,7 @@ import { describe } from '@jest/globals';
 const folder = process.env['LEDGERHOLD_FIXTURES'];
 
 /** A recorded chain file, such as `private-chains/qbft/chain-node0.rlp`. */
-export const recorded = (name: string): string => join(folder ?? '', name);
+export const getRecordingPath = (name: string): string => join(folder ?? '', name);
 
 /** Tests that need the recordings, or their name as skipped. */
 export const describeWithRecordings = (name: string, tests: () => void): void =>

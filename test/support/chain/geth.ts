@@ -11,7 +11,7 @@ import {
   type SupervisedProgram,
   startSupervisedProgram,
 } from '../../../src/io/process/supervised-program.ts';
-import { soon } from '../processes.ts';
+import { pollUntilDefined } from '../processes.ts';
 
 export type GethVersion = '1.17.8' | '1.13.15';
 
@@ -48,11 +48,11 @@ export interface GethNode {
 }
 
 /** What the program writes to standard output. Rejects with what it complains of. */
-export async function geth(binary: string, args: readonly string[]): Promise<string> {
+export async function runGeth(binary: string, args: readonly string[]): Promise<string> {
   const program = startProgram({ argv: [binary, ...args], environment: {} });
   const out = Buffer.concat(await Array.fromAsync(program.stdout as AsyncIterable<Buffer>)).toString();
-  const { status, stderr: said } = await program.ended;
-  if (status !== 0) throw new Error(`geth ${args.join(' ')} ended with ${status}: ${said}`);
+  const { status, stderr } = await program.ended;
+  if (status !== 0) throw new Error(`geth ${args.join(' ')} ended with ${status}: ${stderr}`);
   return out;
 }
 
@@ -89,14 +89,14 @@ export async function startGeth(binary: string, datadir: string, args: readonly 
     if (outcome !== undefined && 'result' in outcome) return outcome.result;
     throw new Error(`${method}: ${outcome?.error.message ?? 'no answer'}`);
   };
-  await answers(program, () => ask('eth_blockNumber'));
+  await waitForRpc(program, () => ask('eth_blockNumber'));
   return { url, datadir, ask, stop: () => program.stop() };
 }
 
-async function answers(program: SupervisedProgram, ask: () => Promise<unknown>): Promise<void> {
+async function waitForRpc(program: SupervisedProgram, ask: () => Promise<unknown>): Promise<void> {
   let over: string | undefined;
-  void program.ended.then(({ status, stderr: said }) => (over = `${status}: ${said}`));
-  const answered = async (): Promise<true | undefined> => {
+  void program.ended.then(({ status, stderr }) => (over = `${status}: ${stderr}`));
+  const probe = async (): Promise<true | undefined> => {
     if (over !== undefined) throw new Error(`geth ended with ${over}`);
     return ask().then(
       () => true,
@@ -104,7 +104,7 @@ async function answers(program: SupervisedProgram, ask: () => Promise<unknown>):
     );
   };
   try {
-    await soon(answered, 'an answer of geth', 200);
+    await pollUntilDefined(probe, 'an answer of geth', 200);
   } catch (error) {
     await program.stop();
     throw error;
@@ -112,28 +112,32 @@ async function answers(program: SupervisedProgram, ask: () => Promise<unknown>):
 }
 
 /** Until the node has block `number`. */
-export async function untilBlock(node: GethNode, number: number): Promise<void> {
+export async function waitForBlock(node: GethNode, number: number): Promise<void> {
   const has = async () => Number(await node.ask('eth_blockNumber')) >= number || undefined;
-  await soon(has, `block ${number}`, 200);
+  await pollUntilDefined(has, `block ${number}`, 200);
 }
 
 /** The genesis of the chain in a datadir that no node has open, as `init` takes it. */
-export const genesisOf = (binary: string, datadir: string): Promise<string> =>
-  geth(binary, ['--datadir', datadir, 'dumpgenesis']);
+export const dumpGenesis = (binary: string, datadir: string): Promise<string> =>
+  runGeth(binary, ['--datadir', datadir, 'dumpgenesis']);
 
 /** A folder that is gone with its scope. */
-export async function scratch(): Promise<AsyncDisposable & { readonly path: string }> {
+export async function createTempFolder(): Promise<AsyncDisposable & { readonly path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'ledgerhold-geth-'));
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
 /** `count` transfers, one after the other, and one contract. */
-export async function transact(node: GethNode, count: number): Promise<void> {
+export async function sendTransactions(node: GethNode, count: number): Promise<void> {
   const [from] = (await node.ask('eth_accounts')) as string[];
   const send = async (transaction: object) => {
     const hash = await node.ask('eth_sendTransaction', { from, ...transaction });
-    const receipt = () => node.ask('eth_getTransactionReceipt', hash).catch(() => null);
-    await soon(async () => (await receipt()) ?? undefined, `transaction ${String(hash)} in a block`, 10);
+    const fetchReceipt = () => node.ask('eth_getTransactionReceipt', hash).catch(() => null);
+    await pollUntilDefined(
+      async () => (await fetchReceipt()) ?? undefined,
+      `transaction ${String(hash)} in a block`,
+      10,
+    );
   };
   // Puts 1 into its storage and returns a word of code.
   await send({ data: '0x6001600055600160005260206000f3', gas: '0x30000' });

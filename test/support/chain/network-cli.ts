@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type EthereumNode, type EthereumNodeOptions, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { type EthereumNode, type EthereumNodeOptions, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { runCli } from '../cli/cli.ts';
-import { newKeys } from '../sets/toy-sets.ts';
+import { generateKeys } from '../sets/toy-sets.ts';
 import type { ToyBlock } from './writer.ts';
 
 /** When block 0 was made. Each further block comes a minute later. */
@@ -27,12 +27,12 @@ export interface NetworkCli extends AsyncDisposable {
 /** A folder with the config of one chain, whose nodes a test replaces at will. */
 export async function openNetworkCli(): Promise<NetworkCli> {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-network-'));
-  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
   const started: EthereumNode[] = [];
   return {
     cwd,
     async start(options, settings = '') {
-      const nodes = await Promise.all(options.map((each) => ethereumNode(each)));
+      const nodes = await Promise.all(options.map((each) => startFakeEthereumNode(each)));
       started.push(...nodes);
       const validators = nodes.slice(1).map(({ url }, n) => `{ name: bank-${n + 1}, rpc: "${url}" }`);
       const config = `network: acme

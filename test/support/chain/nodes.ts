@@ -5,9 +5,9 @@ import {
   type ChainNodeSettings,
   openChainNode,
 } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
-import { type EthereumNode, type EthereumNodeOptions, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { type EthereumNode, type EthereumNodeOptions, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 
-export interface Watched extends AsyncDisposable {
+export interface ObservedNode extends AsyncDisposable {
   readonly fake: EthereumNode;
   readonly node: ChainNode;
   readonly warnings: readonly string[];
@@ -16,11 +16,11 @@ export interface Watched extends AsyncDisposable {
 }
 
 /** A fake of a node, and the product's view of it, whose URL holds a secret. */
-export async function watchedNode(
+export async function startObservedNode(
   options: EthereumNodeOptions,
   settings: Partial<ChainNodeSettings> & { readonly totalMs?: number } = {},
-): Promise<Watched> {
-  const fake = await ethereumNode(options);
+): Promise<ObservedNode> {
+  const fake = await startFakeEthereumNode(options);
   const warnings: string[] = [];
   const pauses: number[] = [];
   const node = openChainNode({

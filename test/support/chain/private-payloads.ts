@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RLP } from '@ethereumjs/rlp';
 import type { Client } from 'pg';
 import type { ToyNode } from './toy-network.ts';
-import { type ToyBlock, type ToyChain, toyChain } from './writer.ts';
+import { buildToyChain, type ToyBlock, type ToyChain } from './writer.ts';
 
 /** What Tessera makes of an empty PostgreSQL, as far as a payload's life touches it. */
 export const TESSERA_SCHEMA = `
@@ -15,16 +15,16 @@ CREATE TABLE encrypted_raw_transaction
 `;
 
 /** `count` blocks, each with one private transaction: its data is the hash of a payload and nothing else. */
-export async function privateChain(count: number): Promise<{ chain: ToyChain; payloads: Buffer[] }> {
+export async function buildPrivateChain(count: number): Promise<{ chain: ToyChain; payloads: Buffer[] }> {
   const payloads = Array.from({ length: count }, () => randomBytes(64));
   const blocks = payloads.map(
     (hash, n): ToyBlock => ({ transactions: [[n, 0, 21_000, Buffer.alloc(20, 7), 0, hash, 37, n, n]] }),
   );
-  return { chain: await toyChain(blocks), payloads };
+  return { chain: await buildToyChain(blocks), payloads };
 }
 
 /** The hashes of payloads that the blocks of a file name. */
-export function payloadsIn(file: Uint8Array): string[] {
+export function listPayloadHashes(file: Uint8Array): string[] {
   const hashes: string[] = [];
   for (let rest: Uint8Array = file; rest.length > 0; ) {
     const { data, remainder } = RLP.decode(rest, true);
@@ -57,12 +57,12 @@ export interface PrivateLoad {
  */
 export function startPrivateLoad(
   tessera: Client,
-  { chain, payloads }: Awaited<ReturnType<typeof privateChain>>,
+  { chain, payloads }: Awaited<ReturnType<typeof buildPrivateChain>>,
   node: ToyNode,
 ): PrivateLoad {
   let head = -1;
   let stopped = false;
-  const work = async () => {
+  const produceBlocks = async () => {
     for (const [number, hash] of payloads.entries()) {
       if (stopped) return;
       await storePayload(tessera, hash);
@@ -71,7 +71,7 @@ export function startPrivateLoad(
       await sleep(2 * 1.01 ** number);
     }
   };
-  const ended = work();
+  const ended = produceBlocks();
   ended.catch(() => {});
   return {
     get head() {

@@ -22,10 +22,10 @@ export interface Member {
 
 const digest = async (...bytes: Uint8Array[]): Promise<Uint8Array> =>
   Buffer.from(await keccak(Buffer.concat(bytes), 256), 'hex');
-const zeros = (length: number): Uint8Array => new Uint8Array(length);
+const createZeroBytes = (length: number): Uint8Array => new Uint8Array(length);
 
 /** The same members in each run, in the order of their addresses. */
-export async function members(count: number): Promise<Member[]> {
+export async function createMembers(count: number): Promise<Member[]> {
   const made = Array.from({ length: count }, async (_, n) => {
     const key = createHash('sha256').update(`member ${n}`).digest();
     const address = (await digest(secp256k1.publicKeyCreate(key, false).subarray(1))).subarray(12);
@@ -58,69 +58,71 @@ function sign(hash: Uint8Array, { key }: Member): Uint8Array {
 }
 
 /** The first block is the genesis: it has validators and no seals. */
-export async function sealedChain(blocks: readonly SealedBlock[]): Promise<Uint8Array[]> {
+export async function buildSealedChain(blocks: readonly SealedBlock[]): Promise<Uint8Array[]> {
   const written: Uint8Array[] = [];
-  let parent = zeros(32);
+  let parent = createZeroBytes(32);
   for (const [number, block] of blocks.entries()) {
-    const { bytes, hash } = await sealedBlock(block, number, parent);
+    const { bytes, hash } = await buildSealedBlock(block, number, parent);
     written.push(bytes);
     parent = hash;
   }
   return written;
 }
 
-async function sealedBlock(block: SealedBlock, number: number, parent: Uint8Array) {
+async function buildSealedBlock(block: SealedBlock, number: number, parent: Uint8Array) {
   const { protocol, vote, validators } = block;
   const proposer = block.proposer ?? validators[number % validators.length];
   const inHeader = protocol === 'clique' || protocol === 'ibft';
   const coinbase = number === 0 ? undefined : inHeader ? vote?.on : proposer;
   const ommers = await digest(RLP.encode([]));
-  const header = (extra: Uint8Array): Input[] => [
+  const buildHeader = (extra: Uint8Array): Input[] => [
     parent,
     ommers,
-    coinbase?.address ?? zeros(20),
-    zeros(32),
+    coinbase?.address ?? createZeroBytes(20),
+    createZeroBytes(32),
     EMPTY_ROOT,
-    zeros(32),
-    zeros(256),
+    createZeroBytes(32),
+    createZeroBytes(256),
     1,
     number,
     8_000_000,
     0,
     1_700_000_000 + number,
     extra,
-    protocol === 'clique' ? zeros(32) : ISTANBUL,
-    zeros(8).fill(inHeader && vote?.add === true ? 255 : 0),
+    protocol === 'clique' ? createZeroBytes(32) : ISTANBUL,
+    createZeroBytes(8).fill(inHeader && vote?.add === true ? 255 : 0),
   ];
-  const hashOf = (extra: Uint8Array) => digest(RLP.encode(header(extra)));
-  const { extra, hashed } = await EXTRA[protocol]({ ...block, ...(proposer && { proposer }) }, number, hashOf);
-  return { bytes: RLP.encode([header(extra), [], []]), hash: await hashOf(hashed) };
+  const hashHeader = (extra: Uint8Array) => digest(RLP.encode(buildHeader(extra)));
+  const { extra, hashed } = await EXTRA[protocol]({ ...block, ...(proposer && { proposer }) }, number, hashHeader);
+  return { bytes: RLP.encode([buildHeader(extra), [], []]), hash: await hashHeader(hashed) };
 }
 
 type Extra = (
   block: SealedBlock,
   number: number,
-  hashOf: (extra: Uint8Array) => Promise<Uint8Array>,
+  hashHeader: (extra: Uint8Array) => Promise<Uint8Array>,
 ) => Promise<{ readonly extra: Uint8Array; readonly hashed: Uint8Array }>;
 
-const addresses = ({ validators }: SealedBlock): Uint8Array[] => validators.map(({ address }) => address);
+const listValidatorAddresses = ({ validators }: SealedBlock): Uint8Array[] => validators.map(({ address }) => address);
 
-const clique: Extra = async ({ proposer, validators }, number, hashOf) => {
+const clique: Extra = async ({ proposer, validators }, number, hashHeader) => {
   const listed = number === 0 ? validators.map(({ address }) => address) : [];
-  const unsealed = Buffer.concat([zeros(32), ...listed]);
-  const seal = number === 0 || proposer === undefined ? zeros(65) : sign(await hashOf(unsealed), proposer);
+  const unsealed = Buffer.concat([createZeroBytes(32), ...listed]);
+  const seal =
+    number === 0 || proposer === undefined ? createZeroBytes(65) : sign(await hashHeader(unsealed), proposer);
   const extra = Buffer.concat([unsealed, seal]);
   return { extra, hashed: extra };
 };
 
-const ibft: Extra = async (block, number, hashOf) => {
+const ibft: Extra = async (block, number, hashHeader) => {
   const { proposer, signers = block.validators } = block;
   const extra = (seal: Uint8Array, seals: Uint8Array[]) =>
-    Buffer.concat([zeros(32), RLP.encode([addresses(block), seal, seals])]);
-  if (number === 0 || proposer === undefined) return { extra: extra(zeros(65), []), hashed: extra(zeros(65), []) };
-  const seal = sign(await digest(await hashOf(extra(zeros(0), []))), proposer);
+    Buffer.concat([createZeroBytes(32), RLP.encode([listValidatorAddresses(block), seal, seals])]);
+  if (number === 0 || proposer === undefined)
+    return { extra: extra(createZeroBytes(65), []), hashed: extra(createZeroBytes(65), []) };
+  const seal = sign(await digest(await hashHeader(extra(createZeroBytes(0), []))), proposer);
   const hashed = extra(seal, []);
-  const committed = await digest(await hashOf(hashed), Uint8Array.of(2));
+  const committed = await digest(await hashHeader(hashed), Uint8Array.of(2));
   return {
     hashed,
     extra: extra(
@@ -130,16 +132,16 @@ const ibft: Extra = async (block, number, hashOf) => {
   };
 };
 
-const bft =
+const createBftExtraBuilder =
   (roundOf: (round: number) => Input, unsealed: readonly Input[], hashedRest: readonly Input[], noVote: Input): Extra =>
-  async (block, number, hashOf) => {
+  async (block, number, hashHeader) => {
     const { signers = block.validators, vote, round = 0, sealedRound = round } = block;
     const listed = [
-      zeros(32),
-      addresses(block),
+      createZeroBytes(32),
+      listValidatorAddresses(block),
       vote === undefined ? noVote : [vote.on.address, Uint8Array.of(vote.add ? 255 : 0)],
     ];
-    const committed = await hashOf(RLP.encode([...listed, roundOf(sealedRound), ...unsealed]));
+    const committed = await hashHeader(RLP.encode([...listed, roundOf(sealedRound), ...unsealed]));
     const seals = number === 0 ? [] : signers.map((signer) => sign(committed, signer));
     const extra = RLP.encode([...listed, roundOf(round), seals]);
     return { extra, hashed: number === 0 ? extra : RLP.encode([...listed, ...hashedRest]) };
@@ -148,14 +150,14 @@ const bft =
 const EXTRA: Readonly<Record<Sealing, Extra>> = {
   clique,
   ibft,
-  qbft: bft((round) => round, [[]], [0, []], []),
-  ibft2: bft((round) => Uint8Array.of(0, 0, 0, round), [], [], zeros(0)),
+  qbft: createBftExtraBuilder((round) => round, [[]], [0, []], []),
+  ibft2: createBftExtraBuilder((round) => Uint8Array.of(0, 0, 0, round), [], [], createZeroBytes(0)),
 };
 
 const ownKeccak = createKeccak256();
 
 /** Verifies blocks and their seals as `chain verify --genesis` does with one file. */
-export async function proveSealed(
+export async function verifySealedChain(
   bytes: Uint8Array,
   genesis: object,
   trusted = false,
@@ -168,7 +170,7 @@ export async function proveSealed(
   if (consensus === undefined) throw new Error('not a genesis');
   const own = await ownKeccak;
   const seals = (await createSealReaderFactory(own, consensus))();
-  const verifier = createBlockVerifier(own, 'auto', seals.block);
+  const verifier = createBlockVerifier(own, 'auto', seals.readBlock);
   const cutter = createBlockSplitter(verifier.block);
   try {
     cutter.push(bytes);
@@ -178,6 +180,6 @@ export async function proveSealed(
     verifier.problem(error);
   }
   const report = { ...verifier.report(), file: 'chain.rlp', compression: 'none', bytes: bytes.length } as const;
-  const { reports, ranges } = verifySeals([{ ...report, seals: seals.spans() }], consensus, trusted);
-  return { ranges, spans: seals.spans(), problems: reports.flatMap(({ problems }) => problems) };
+  const { reports, ranges } = verifySeals([{ ...report, seals: seals.getSpans() }], consensus, trusted);
+  return { ranges, spans: seals.getSpans(), problems: reports.flatMap(({ problems }) => problems) };
 }

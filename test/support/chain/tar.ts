@@ -9,9 +9,9 @@ const BLOCK_BYTES = 512;
 
 /** Writes an archive by the description of `ustar`, so that entries can be had that `tar` does not write. */
 export const writeTar = (entries: readonly TarEntry[]): Buffer =>
-  Buffer.concat([...entries.map(entryBytes), Buffer.alloc(2 * BLOCK_BYTES)]);
+  Buffer.concat([...entries.map(encodeEntry), Buffer.alloc(2 * BLOCK_BYTES)]);
 
-function entryBytes({ name, bytes = new Uint8Array(), type = '0' }: TarEntry): Buffer {
+function encodeEntry({ name, bytes = new Uint8Array(), type = '0' }: TarEntry): Buffer {
   const entry = Buffer.alloc(BLOCK_BYTES * (1 + Math.ceil(bytes.length / BLOCK_BYTES)));
   entry.write(name);
   entry.write('0000644\0', 100);

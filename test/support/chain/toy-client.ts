@@ -2,7 +2,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** What stands in `toy-client.ts` beside the fakes, as a program in `folder`, and what it was asked to do. */
-export async function toyClient(folder: string) {
+export async function installToyClient(folder: string) {
   const binary = join(folder, 'toy-geth');
   const script = join(import.meta.dirname, '../../fakes/chain/toy-client.ts');
   await writeFile(binary, `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`);

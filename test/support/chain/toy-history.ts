@@ -8,21 +8,21 @@ import {
 } from '../../../src/features/backup/runtime/chain.ts';
 import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Keys, newKeys } from '../sets/toy-sets.ts';
-import { emitted } from '../workflows.ts';
-import { branch, ToyNode, toySource } from './toy-network.ts';
-import { toyChain } from './writer.ts';
+import { generateKeys, type Keys } from '../sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../workflows.ts';
+import { buildBranch, createToySource, ToyNode } from './toy-network.ts';
+import { buildToyChain } from './writer.ts';
 
 export const CHAIN_NODE = NodeName.parse('consortium');
 
-export interface HistoryPlace<V extends Vault> {
+export interface HistoryDeps<V extends Vault> {
   readonly vault: V;
   readonly keys: Keys;
   readonly network: string;
   readonly now: () => Date;
 }
 
-const runAt = (network: string, slot: string): ChainRun => ({
+const buildChainRun = (network: string, slot: string): ChainRun => ({
   network: NetworkName.parse(network),
   node: CHAIN_NODE,
   protocol: 'ethereum',
@@ -31,14 +31,14 @@ const runAt = (network: string, slot: string): ChainRun => ({
 });
 
 /** Runs of the real steps over a vault and a node with `count` blocks. */
-export async function historyIn<V extends Vault>(
-  place: HistoryPlace<V>,
+export async function createHistoryRunner<V extends Vault>(
+  place: HistoryDeps<V>,
   count: number,
-  settings: Parameters<typeof toySource>[1] = {},
+  settings: Parameters<typeof createToySource>[1] = {},
 ) {
   const { vault, keys, network, now } = place;
-  const node = new ToyNode('monitor', await toyChain(branch(count, 1)));
-  const source = toySource(node, settings);
+  const node = new ToyNode('monitor', await buildToyChain(buildBranch(count, 1)));
+  const source = createToySource(node, settings);
   const state = { stalled: false, doubted: false, validator: node };
   const agree: typeof source.agree = async (...asked) => {
     if (state.stalled || (state.doubted && asked[0] === asked[1]))
@@ -49,20 +49,21 @@ export async function historyIn<V extends Vault>(
       state.validator === node ? highest : Math.min(highest, await state.validator.fetchHead()),
     );
   };
-  const queryValidators: typeof source.queryValidators = (block) => toySource(state.validator).queryValidators(block);
+  const queryValidators: typeof source.queryValidators = (block) =>
+    createToySource(state.validator).queryValidators(block);
   let runs = 0;
   const ports: ChainRuntimePorts = {
     vault,
     clock: { now },
     signer: keys.signer,
-    holderGone: (holder: string) => holder !== `run-${runs}`,
+    isHolderGone: (holder: string) => holder !== `run-${runs}`,
     openChain: async () => ({ ...source, agree, queryValidators }),
     blocksPerFile: () => source.blocksPerFile,
   };
-  const workflow = createChainRuntime(emitted('chain'), ports);
+  const workflow = createChainRuntime(loadBuiltWorkflow('chain'), ports);
   const run = (slot: string): Promise<ChainState> => {
     runs += 1;
-    return workflow(runAt(network, slot), { executionId: `run-${runs}` });
+    return workflow(buildChainRun(network, slot), { executionId: `run-${runs}` });
   };
   return {
     /** Of the steps, which take them anew at each call. */
@@ -89,11 +90,11 @@ export async function historyIn<V extends Vault>(
 }
 
 /** The same in a vault of its own. */
-export const historyWorld = (count: number, settings: Parameters<typeof toySource>[1] = {}) =>
-  historyIn(
+export const createHistoryFixture = (count: number, settings: Parameters<typeof createToySource>[1] = {}) =>
+  createHistoryRunner(
     {
       vault: new MemoryVault(),
-      keys: newKeys(),
+      keys: generateKeys(),
       network: 'acme',
       now: () => new Date('2026-11-01T00:00:00Z'),
     },
@@ -101,4 +102,4 @@ export const historyWorld = (count: number, settings: Parameters<typeof toySourc
     settings,
   );
 
-export type HistoryWorld = Awaited<ReturnType<typeof historyWorld>>;
+export type HistoryFixture = Awaited<ReturnType<typeof createHistoryFixture>>;

@@ -3,7 +3,7 @@ import { Instant } from '../../../src/core/names.ts';
 import { queryValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
-import { type ToyBlock, type ToyChain, toyChain, toyTransactions } from './writer.ts';
+import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './writer.ts';
 
 /** A node that holds one toy chain, which a test may lengthen, replace or cut. */
 export class ToyNode implements ChainNode {
@@ -37,13 +37,13 @@ export class ToyNode implements ChainNode {
 }
 
 /** Blocks that differ from those of any other `branch`. */
-export const branch = (count: number, name: number): ToyBlock[] =>
-  Array.from({ length: count }, () => ({ transactions: toyTransactions(2, name) }));
+export const buildBranch = (count: number, name: number): ToyBlock[] =>
+  Array.from({ length: count }, () => ({ transactions: buildToyTransactions(2, name) }));
 
 /** `chain` with `more` behind its first `keep` blocks. */
-export async function grown(chain: ToyChain, keep: number, more: readonly ToyBlock[]): Promise<ToyChain> {
+export async function extendChain(chain: ToyChain, keep: number, more: readonly ToyBlock[]): Promise<ToyChain> {
   const parent = Buffer.from((chain.hashes[keep - 1] ?? '').slice(2), 'hex');
-  const added = await toyChain(more, { from: keep, ...(keep > 0 && { parent }) });
+  const added = await buildToyChain(more, { from: keep, ...(keep > 0 && { parent }) });
   return {
     blocks: [...chain.blocks.slice(0, keep), ...added.blocks],
     hashes: [...chain.hashes.slice(0, keep), ...added.hashes],
@@ -57,7 +57,7 @@ interface ToySettings {
 }
 
 /** The chain as steps ask for it, agreed on without validators that could differ: all say what the monitor says. */
-export function toySource(
+export function createToySource(
   monitor: ToyNode,
   { blocksPerFile = 4, compression = 'none', rule = 'all' }: ToySettings = {},
 ): ChainSource {
@@ -75,7 +75,7 @@ export function toySource(
     monitor,
     blocksPerFile,
     compression,
-    height: monitor.fetchHead,
+    fetchHeight: monitor.fetchHead,
     agree,
     queryValidators: (block) => queryValidators([monitor], block, { clock: { now: () => new Date() } }),
     readHeads: async () => [],

@@ -24,7 +24,7 @@ export interface CliOptions {
 /** Runs a command line in this process, and checks its result against the result's schema. */
 export async function runCli(args: readonly string[], options: CliOptions): Promise<CliResult> {
   const written = { stdout: '', stderr: '' };
-  const sink = (name: 'stdout' | 'stderr') => ({
+  const createSink = (name: 'stdout' | 'stderr') => ({
     write: (text: string, done?: () => void) => {
       written[name] += text;
       if (name === 'stderr') options.onStderr?.(text);
@@ -36,8 +36,8 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     cwd: options.cwd,
     env: options.env ?? process.env,
     clock: { now: options.now ?? (() => new Date()) },
-    stdout: sink('stdout'),
-    stderr: sink('stderr'),
+    stdout: createSink('stdout'),
+    stderr: createSink('stderr'),
     onResult: ({ schema, data }) => assertMatchesSchema(schema, data),
     onSignal: (end) => {
       options.onStart?.(end);

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { getBackupMachineName } from '../../../src/core/deployed-names.ts';
 import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { type FakeExecution, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { newKeys, type ToyWorld, toyRun, toySteps } from '../sets/toy-sets.ts';
+import { type FakeExecution, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { buildToyRun, createToySteps, generateKeys, type ToyFixture } from '../sets/toy-sets.ts';
 
 export const DEPLOYMENT = { account: '111111111111', region: 'eu-central-1' };
 export const MACHINE = buildStateMachineArn(DEPLOYMENT, getBackupMachineName('toy-net'));
@@ -24,13 +24,17 @@ nodes:
 `;
 
 /** A folder with a config that is deployed, its vault, a Step Functions that a test plays, and its database. */
-export async function worldOnAws() {
-  const fake = await fakeStepFunctions(MACHINE);
+export async function startAwsFixture() {
+  const fake = await startFakeStepFunctions(MACHINE);
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-on-aws-'));
-  const world: ToyWorld = { vault: createFolderVault(join(cwd, 'vault')), keys: newKeys(), now: () => new Date() };
+  const world: ToyFixture = {
+    vault: createFolderVault(join(cwd, 'vault')),
+    keys: generateKeys(),
+    now: () => new Date(),
+  };
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
-  const rds = fakeRds({ now: () => new Date() });
+  const rds = createFakeRds({ now: () => new Date() });
   rds.addInstance('app-db');
   const database = await rds.serve();
   const before = { ...process.env };
@@ -57,7 +61,7 @@ export async function worldOnAws() {
 }
 
 /** What the deployed steps would do for an execution, by the toy's. */
-export function stepsFor(world: ToyWorld, { input }: FakeExecution) {
+export function createExecutionSteps(world: ToyFixture, { input }: FakeExecution) {
   const { slot, reason, node } = JSON.parse(input).run;
-  return toySteps(world, toyRun(slot, { reason, node }));
+  return createToySteps(world, buildToyRun(slot, { reason, node }));
 }

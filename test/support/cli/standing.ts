@@ -2,17 +2,17 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { runCli } from './cli.ts';
-import type { CliWorld, Said } from './world.ts';
+import type { CliFixture, ProgramResult } from './world.ts';
 
 /** What anybody can see of a vault. */
-export interface Standing {
+export interface VaultState {
   readonly sets: readonly string[];
   readonly proof: string;
   readonly files: readonly string[];
 }
 
 /** As `sets` and `verify --all` tell it, and every file that lies there. `vault`: another than the config's. */
-export async function standing({ folder: cwd }: CliWorld, vault = join(cwd, 'vault')): Promise<Standing> {
+export async function readVaultState({ folder: cwd }: CliFixture, vault = join(cwd, 'vault')): Promise<VaultState> {
   const sets = await runCli(['sets', '--vault', vault, '--json'], { cwd });
   const proof = await runCli(['verify', '--all', '--vault', vault, '--public-key', 'public-key.pem', '--json'], {
     cwd,
@@ -21,11 +21,11 @@ export async function standing({ folder: cwd }: CliWorld, vault = join(cwd, 'vau
   return {
     sets: found.map(({ set, manifest }) => `${set} ${manifest}`),
     proof: `${proof.exit} ${proof.json()['code'] as string}`,
-    files: await filesOf(vault),
+    files: await listFilesRecursively(vault),
   };
 }
 
-export async function filesOf(folder: string): Promise<string[]> {
+export async function listFilesRecursively(folder: string): Promise<string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
   return entries
     .filter((entry) => !entry.isDirectory())
@@ -34,7 +34,7 @@ export async function filesOf(folder: string): Promise<string[]> {
 }
 
 /** The last line of stdout is the one object, and it says what to do. */
-export function expectFailure(said: Said, status: number, name: string): void {
+export function expectFailure(said: ProgramResult, status: number, name: string): void {
   const { ok, error } = said.json;
   expect({ status: said.status, ok, name: error?.name, said: error?.message }).toEqual({
     status,
@@ -48,7 +48,7 @@ export function expectFailure(said: Said, status: number, name: string): void {
 }
 
 /** After a failed run: the same sets, the same proof; new are only leases and what lies under the run's own fence. */
-export function expectNothingVisible(before: Standing, after: Standing): void {
+export function expectNothingVisible(before: VaultState, after: VaultState): void {
   expect({ sets: after.sets, proof: after.proof }).toEqual({ sets: before.sets, proof: before.proof });
   const fresh = after.files.filter((file) => !before.files.includes(file));
   expect(fresh.filter((file) => !/^(?:leases|sets\/[^/]+\/runs)\//.test(file))).toEqual([]);

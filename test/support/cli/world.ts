@@ -7,11 +7,11 @@ import type { DemoParticipant } from '../../../src/cli/demo/network/participant.
 import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
 import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { type DemoNetwork, demoNetwork } from '../sets/demo-network.ts';
+import { type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 
 export const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 
-export interface Said {
+export interface ProgramResult {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -24,7 +24,7 @@ export interface Said {
 }
 
 /** A toy validator at work, and a folder from which the built program backs it up. */
-export interface CliWorld {
+export interface CliFixture {
   readonly folder: string;
   readonly network: DemoNetwork;
   readonly oauth: OAuthServer;
@@ -35,27 +35,27 @@ export interface CliWorld {
   readonly yaml: string;
   /** Starts `ledgerhold … --json` there. */
   start(args: readonly string[], env?: Readonly<Record<string, string>>): ChildProcess;
-  run(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<Said>;
+  run(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<ProgramResult>;
   /** Another config in the same folder; returns its name. */
   config(name: string, yaml: string): Promise<string>;
   stop(): Promise<void>;
 }
 
-export interface CliWorldOptions {
+export interface CliFixtureOptions {
   readonly who?: DemoParticipant;
   readonly megabytes?: number;
   readonly dir?: string;
 }
 
-export async function cliWorld(options: CliWorldOptions = {}): Promise<CliWorld> {
-  const network = await demoNetwork(options);
+export async function startCliFixture(options: CliFixtureOptions = {}): Promise<CliFixture> {
+  const network = await startPostgresDemoNetwork(options);
   const folder = await mkdtemp(join(options.dir ?? tmpdir(), 'ledgerhold-cli-'));
   const stop = async () => {
     await network.stop();
     await rm(folder, { recursive: true, force: true });
   };
   try {
-    return await worldIn(folder, network, stop);
+    return await setUpCliFolder(folder, network, stop);
   } catch (error) {
     // The servers would keep the process alive.
     await stop();
@@ -63,7 +63,7 @@ export async function cliWorld(options: CliWorldOptions = {}): Promise<CliWorld>
   }
 }
 
-async function worldIn(folder: string, network: DemoNetwork, stop: () => Promise<void>): Promise<CliWorld> {
+async function setUpCliFolder(folder: string, network: DemoNetwork, stop: () => Promise<void>): Promise<CliFixture> {
   const { oauth, endpoint: validator, client } = network;
   const age = await generateAgeIdentity();
   await writeFile(join(folder, 'identity.txt'), `${age.identity}\n`, { mode: 0o600 });
@@ -104,7 +104,7 @@ nodes:
     yaml,
     start,
     stop,
-    run: (args, more) => ended(start(args, more)),
+    run: (args, more) => waitForResult(start(args, more)),
     config: async (name, text) => {
       await writeFile(join(folder, name), text);
       return name;
@@ -112,7 +112,7 @@ nodes:
   };
 }
 
-export async function ended(child: ChildProcess): Promise<Said> {
+export async function waitForResult(child: ChildProcess): Promise<ProgramResult> {
   let stdout = '';
   let stderr = '';
   child.stdout?.setEncoding('utf8').on('data', (text: string) => {
@@ -128,4 +128,5 @@ export async function ended(child: ChildProcess): Promise<Said> {
   return { status, stdout, stderr, json: line.startsWith('{') ? JSON.parse(line) : {} };
 }
 
-export const readText = (world: CliWorld, name: string): Promise<string> => readFile(join(world.folder, name), 'utf8');
+export const readText = (world: CliFixture, name: string): Promise<string> =>
+  readFile(join(world.folder, name), 'utf8');

@@ -1,31 +1,37 @@
 import { type Params, Refusal } from '../../fakes/snapshots/wire.ts';
-import { found, type Handlers, idIn, text, type World } from '../../fakes/snapshots/world.ts';
+import {
+  type Handlers,
+  parseIdParam,
+  type RdsState,
+  requireParam,
+  requireResource,
+} from '../../fakes/snapshots/world.ts';
 
 /** Seconds until RDS has deleted an instance or cluster. */
-const GONE_AFTER = 60;
+const DELETION_SECONDS = 60;
 
 /**
  * The calls that delete databases and change their passwords. As in RDS, an instance that is being created and an Aurora
  * cluster with instances cannot be deleted, and what is being deleted is still listed. The instances of a Multi-AZ cluster go
  * only with it: "all cluster members are terminated" (DeleteDBCluster, RDS API reference).
  */
-export function deletions(passwords: Map<string, string>): Handlers {
+export function createDeletionHandlers(passwords: Map<string, string>): Handlers {
   const renew = (id: string, params: Params) => {
-    passwords.set(id, text(params, 'MasterUserPassword'));
+    passwords.set(id, requireParam(params, 'MasterUserPassword'));
     return {};
   };
   return {
     DeleteDBInstance: (params, world) => {
-      const id = idIn(params, 'DBInstanceIdentifier');
-      const { shape } = found(world.instances, id, 'DBInstanceNotFound', 'DBInstance');
-      refuseUnlessSkipped(params);
+      const id = parseIdParam(params, 'DBInstanceIdentifier');
+      const { shape } = requireResource(world.instances, id, 'DBInstanceNotFound', 'DBInstance');
+      assertFinalSnapshotSkipped(params);
       if (shape.DBClusterIdentifier !== undefined && shape.Engine === 'postgres') {
         throw new Refusal(
           'InvalidParameterValue',
           "Deleting cluster instances isn't supported for DB engine postgres.",
         );
       }
-      vanish(world, world.instances, id, 'InvalidDBInstanceState');
+      startDeletion(world, world.instances, id, 'InvalidDBInstanceState');
       const cluster = world.clusters.get(shape.DBClusterIdentifier ?? '');
       if (cluster !== undefined) {
         cluster.shape.DBClusterMembers = (cluster.shape.DBClusterMembers ?? []).filter(
@@ -35,38 +41,38 @@ export function deletions(passwords: Map<string, string>): Handlers {
       return {};
     },
     DeleteDBCluster: (params, world) => {
-      const id = idIn(params, 'DBClusterIdentifier');
-      const { shape } = found(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster');
-      refuseUnlessSkipped(params);
+      const id = parseIdParam(params, 'DBClusterIdentifier');
+      const { shape } = requireResource(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster');
+      assertFinalSnapshotSkipped(params);
       const members = (shape.DBClusterMembers ?? []).map(({ DBInstanceIdentifier = '' }) => DBInstanceIdentifier);
       if (members.length > 0 && shape.Engine !== 'postgres') {
         throw new Refusal('InvalidDBClusterStateFault', 'The cluster has instances.');
       }
-      vanish(world, world.clusters, id, 'InvalidDBClusterStateFault');
-      for (const member of members) vanish(world, world.instances, member, 'InvalidDBClusterStateFault');
+      startDeletion(world, world.clusters, id, 'InvalidDBClusterStateFault');
+      for (const member of members) startDeletion(world, world.instances, member, 'InvalidDBClusterStateFault');
       return {};
     },
-    ModifyDBInstance: (params) => renew(idIn(params, 'DBInstanceIdentifier'), params),
-    ModifyDBCluster: (params) => renew(idIn(params, 'DBClusterIdentifier'), params),
+    ModifyDBInstance: (params) => renew(parseIdParam(params, 'DBInstanceIdentifier'), params),
+    ModifyDBCluster: (params) => renew(parseIdParam(params, 'DBClusterIdentifier'), params),
   };
 }
 
-function refuseUnlessSkipped(params: Params): void {
+function assertFinalSnapshotSkipped(params: Params): void {
   if (params['SkipFinalSnapshot'] === 'true') return;
   throw new Refusal('InvalidParameterCombination', 'FinalDBSnapshotIdentifier is required.');
 }
 
-type Living = World['instances'] | World['clusters'];
+type Databases = RdsState['instances'] | RdsState['clusters'];
 
-function vanish(world: World, all: Living, id: string, code: string): void {
+function startDeletion(world: RdsState, all: Databases, id: string, code: string): void {
   const one = all.get(id);
   if (one === undefined) return;
-  const seconds = () => (world.now().getTime() - one.madeAt) / 1000;
-  const { status } = one.course(seconds());
+  const getAgeSeconds = () => (world.now().getTime() - one.madeAt) / 1000;
+  const { status } = one.course(getAgeSeconds());
   if (status !== 'available') throw new Refusal(code, `${id} is ${status}.`);
-  const from = seconds();
+  const from = getAgeSeconds();
   one.course = (passed) => {
-    if (passed - from >= GONE_AFTER) all.delete(id);
+    if (passed - from >= DELETION_SECONDS) all.delete(id);
     return { status: 'deleting' };
   };
 }

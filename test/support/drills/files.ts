@@ -11,44 +11,44 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import { type Artifact, Captured } from '../../../src/core/sets/receipts.ts';
 import { storeArtifact } from '../../../src/vault/artifact.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
-import { fakeKms } from '../../fakes/aws/kms.ts';
-import { toyRun, toySteps, WITH_IDENTITIES } from '../sets/toy-sets.ts';
+import { createFakeKms } from '../../fakes/aws/kms.ts';
+import { buildToyRun, createToySteps, WITH_IDENTITIES } from '../sets/toy-sets.ts';
 import { KEY, keys } from '../snapshots/copies.ts';
-import { snapshotCaptures } from '../snapshots/sets.ts';
-import { type DrillWorld, READING_CONTENT } from './world.ts';
+import { createSnapshotCaptures } from '../snapshots/sets.ts';
+import { type DrillFixture, READING_CONTENT } from './world.ts';
 
 /** A KMS that encrypts backups and lets drills decrypt them, until `refusal` is the name of an error. */
-export function backupKms() {
+export function createBackupKmsMock() {
   const client = new KMSClient({ region: 'eu-central-1' });
   const mock = mockClient(client);
-  const answers = fakeKms();
-  const answer = (operation: string, input: unknown) => {
+  const answers = createFakeKms();
+  const callKms = (operation: string, input: unknown) => {
     const { [operation]: give = () => ({}) } = answers;
     return give(input as never) as Readonly<Record<string, string>>;
   };
   const state: { refusal: string | undefined } = { refusal: undefined };
-  const bytes = (text: string) => Buffer.from(text, 'base64');
+  const decodeBase64 = (text: string) => Buffer.from(text, 'base64');
   mock.on(GenerateDataKeyCommand).callsFake((input) => {
-    const { KeyId, Plaintext, CiphertextBlob } = answer('GenerateDataKey', input);
-    return { KeyId, Plaintext: bytes(Plaintext ?? ''), CiphertextBlob: bytes(CiphertextBlob ?? '') };
+    const { KeyId, Plaintext, CiphertextBlob } = callKms('GenerateDataKey', input);
+    return { KeyId, Plaintext: decodeBase64(Plaintext ?? ''), CiphertextBlob: decodeBase64(CiphertextBlob ?? '') };
   });
   mock.on(DecryptCommand).callsFake((input) => {
     if (state.refusal !== undefined) throw Object.assign(new Error('refused'), { name: state.refusal });
-    const { Plaintext } = answer('Decrypt', input);
-    return { Plaintext: bytes(Plaintext ?? '') };
+    const { Plaintext } = callKms('Decrypt', input);
+    return { Plaintext: decodeBase64(Plaintext ?? '') };
   });
   return { state, encryption: createKmsEncryption(client, KEY), decrypt: createDrillDecryption(client) };
 }
 
 /** Seals a set of `app`, `ledger` and `identities`. Those with a reading here are encrypted files, the others are in RDS. */
 export async function sealWithFiles(
-  { vault, here, now }: DrillWorld,
+  { vault, here, now }: DrillFixture,
   files: Readonly<Record<string, Reading>>,
   encryption: Encryption,
 ): Promise<void> {
-  const run = toyRun('2026-11-01T00:00:00Z', { reason: 'manual', ...WITH_IDENTITIES });
-  const steps = toySteps({ vault, keys, now }, run);
-  const inRds = snapshotCaptures(vault, { app: 'instance', ledger: 'cluster' }, now, KEY);
+  const run = buildToyRun('2026-11-01T00:00:00Z', { reason: 'manual', ...WITH_IDENTITIES });
+  const steps = createToySteps({ vault, keys, now }, run);
+  const inRds = createSnapshotCaptures(vault, { app: 'instance', ledger: 'cluster' }, now, KEY);
   const references: Artifact[] = [];
   const captures: Captures = {
     ...inRds,

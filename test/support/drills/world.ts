@@ -22,11 +22,11 @@ import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readNewestDrill } from '../../../src/vault/sets/drills.ts';
 import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { reading, toyProtocol } from '../sets/toy-sets.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { buildReading, toyProtocol } from '../sets/toy-sets.ts';
 import { KEY, keys, seal } from '../snapshots/copies.ts';
-import { emitted } from '../workflows.ts';
-import { deletions } from './deletions.ts';
+import { loadBuiltWorkflow } from '../workflows.ts';
+import { createDeletionHandlers } from './deletions.ts';
 
 /** Content of a file in the vault that is a reading as JSON. */
 export const READING_CONTENT = 'toy-reading';
@@ -41,26 +41,26 @@ const protocol: Protocol = {
     read: (role, { heights }) => {
       const answer = heights?.[0];
       if (answer?.status !== 'rows') return { status: 'refused', reason: 'it is empty' };
-      const found = reading(role, role === 'app' ? 'seen' : 'end', Number(answer.rows[0]?.['height']));
+      const found = buildReading(role, role === 'app' ? 'seen' : 'end', Number(answer.rows[0]?.['height']));
       return { ...found, ...(role === 'ledger' && { identity: 'toy' }) };
     },
   },
 };
 
-const factsOf = (height: number): Facts => ({
+const buildHeightFacts = (height: number): Facts => ({
   heights: [{ schema: 'public', status: 'rows', rows: [{ height: String(height) }] }],
 });
 
-export const PLACE = { subnetGroup: 'isolated', securityGroup: 'sg-isolated' };
+export const DRILL_SUBNET = { subnetGroup: 'isolated', securityGroup: 'sg-isolated' };
 const DAY = 86_400_000;
 
 /** A network whose sets are snapshots of an instance (`app`) and an Aurora cluster (`ledger`), and the real workflow of drills. */
-export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; decrypt?: ByteFilter } = {}) {
+export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: number; decrypt?: ByteFilter } = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
   const clock = { now };
   const passwords = new Map<string, string>();
-  const here = fakeRds({ now, calls: deletions(passwords) });
+  const here = createFakeRds({ now, calls: createDeletionHandlers(passwords) });
   here.addInstance('db-app', { KmsKeyId: KEY });
   here.addCluster('db-ledger', { KmsKeyId: KEY });
   const vault = new MemoryVault();
@@ -73,7 +73,7 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     read: async ({ beside, snapshot: { component } }: { beside: string; snapshot: { component: string } }) => {
       const height = heights[component];
       if (height === undefined) throw new CopyUnreadable(beside, 'the test says so');
-      return { postgres: {}, node: factsOf(height) };
+      return { postgres: {}, node: buildHeightFacts(height) };
     },
   };
   const ports = {
@@ -81,7 +81,7 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     clock,
     copies,
     reader,
-    place: PLACE,
+    place: DRILL_SUBNET,
     signer: keys.signer,
     lookupProtocol: () => protocol,
     janitor: createDrillJanitor(client, 'toy-net', clock),
@@ -95,15 +95,15 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     },
   };
   /** No test waits, and time passes ten times as fast as it would, so that there are fewer looks. */
-  const waited = <Output extends { readonly waitSeconds: number }>(output: Output): Output => {
+  const skipWait = <Output extends { readonly waitSeconds: number }>(output: Output): Output => {
     time += output.waitSeconds * 10_000;
     return { ...output, waitSeconds: 0 };
   };
   const steps: Record<string, LocalStep> = {
     drillBegin: defineLocalStep(drillBegin, (input) => begin(input, ports)),
-    drillClean: defineLocalStep(drillClean, async (input) => waited(await clean(input, ports))),
+    drillClean: defineLocalStep(drillClean, async (input) => skipWait(await clean(input, ports))),
     drillOpen: defineLocalStep(drillOpen, (input) => open(input, ports)),
-    drillRestore: defineLocalStep(drillRestore, async (input) => waited(await restore(input, ports))),
+    drillRestore: defineLocalStep(drillRestore, async (input) => skipWait(await restore(input, ports))),
     drillCheck: defineLocalStep(drillCheck, (input) => check(input, ports)),
   };
   /** Keys in the vault that each step has asked for. */
@@ -149,7 +149,7 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
       const id = `drill-${time}`;
       running(id, node);
       const asked = { asked: { node, by } };
-      return createRuntime({ definition: emitted('drill'), steps })
+      return createRuntime({ definition: loadBuiltWorkflow('drill'), steps })
         .run(asked, { executionId: id })
         .finally(() => executions.delete(id));
     },
@@ -158,4 +158,4 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
   };
 }
 
-export type DrillWorld = ReturnType<typeof drillWorld>;
+export type DrillFixture = ReturnType<typeof createDrillFixture>;

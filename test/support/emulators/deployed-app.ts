@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { DescribeExecutionCommand, type SFNClient, StartExecutionCommand } from '@aws-sdk/client-sfn';
-import { soon } from '../processes.ts';
+import { pollUntilDefined } from '../processes.ts';
 import { BIN } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
@@ -18,7 +18,7 @@ export interface DeployedApp {
 }
 
 /** The app for a config, written to the emulator's folder. */
-export async function deployedApp(
+export async function createCdkApp(
   { home, env }: Ministack,
   yaml: string,
   context: Readonly<Record<string, string>> = {},
@@ -29,7 +29,7 @@ export async function deployedApp(
   const given = Object.entries({ config, ...context }).flatMap(([key, value]) => ['--context', `${key}=${value}`]);
   const always = ['--no-notices', '--no-color', '--output', join(home, 'cdk.out'), ...given];
   const cdk = (verb: string, ...args: readonly string[]) =>
-    said([verb, ...args, ...always, ...(verb === 'deploy' ? ['--outputs-file', outputs] : [])], {
+    runCdk([verb, ...args, ...always, ...(verb === 'deploy' ? ['--outputs-file', outputs] : [])], {
       ...env,
       PATH: [BIN, process.env['PATH']].join(delimiter),
       // The CLI remembers accounts by access key there.
@@ -55,7 +55,7 @@ export async function deployedApp(
   };
 }
 
-async function said(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
+async function runCdk(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
   // In the app's folder, the CLI would synthesize the app before it prepares an account.
   const cwd = args[0] === 'bootstrap' ? env['HOME'] : ROOT;
   const child = spawn(join(BIN, 'cdk'), args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -69,18 +69,22 @@ async function said(args: readonly string[], env: NodeJS.ProcessEnv): Promise<st
 }
 
 /** How an execution ended. */
-export interface Ended {
+export interface ExecutionResult {
   readonly status: string;
   readonly error?: string | undefined;
   readonly cause?: string | undefined;
 }
 
 /** One execution by the deployed ARN, from its start to its end. */
-export async function execute(sfn: SFNClient, stateMachineArn: string, input: unknown): Promise<Ended> {
+export async function runStateMachine(
+  sfn: SFNClient,
+  stateMachineArn: string,
+  input: unknown,
+): Promise<ExecutionResult> {
   const name = randomUUID();
   const text = JSON.stringify(input);
   const started = await sfn.send(new StartExecutionCommand({ stateMachineArn, name, input: text }));
-  const end = async (): Promise<Ended | undefined> => {
+  const end = async (): Promise<ExecutionResult | undefined> => {
     const {
       status = '',
       error,
@@ -88,5 +92,5 @@ export async function execute(sfn: SFNClient, stateMachineArn: string, input: un
     } = await sfn.send(new DescribeExecutionCommand({ executionArn: started.executionArn }));
     return status === 'RUNNING' ? undefined : { status, error, cause };
   };
-  return soon(end, `the end of ${started.executionArn}`, 200);
+  return pollUntilDefined(end, `the end of ${started.executionArn}`, 200);
 }

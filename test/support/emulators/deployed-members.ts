@@ -13,12 +13,12 @@ import type { MemberAction } from '../../../src/core/members/members.ts';
 import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
-import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { branch } from '../chain/toy-network.ts';
-import { toyChain } from '../chain/writer.ts';
-import { soon } from '../processes.ts';
-import { deployedApp, type Ended, execute } from './deployed-app.ts';
-import { COMMON } from './deployed-network.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildBranch } from '../chain/toy-network.ts';
+import { buildToyChain } from '../chain/writer.ts';
+import { pollUntilDefined } from '../processes.ts';
+import { createCdkApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
+import { COMMON_CONFIG } from './deployed-network.ts';
 import { ACCOUNT, REGION, startMinistack } from './ministack.ts';
 import { changeSchedule, listSchedules } from './scheduler.ts';
 import { withholdGrant } from './withhold-grant.ts';
@@ -26,7 +26,7 @@ import { withholdGrant } from './withhold-grant.ts';
 const NETWORK = NetworkName.parse('acme');
 const NODE = 'consortium';
 
-const configOf = (rpc: string) => `${COMMON}
+const renderConfig = (rpc: string) => `${COMMON_CONFIG}
 nodes:
   - name: ${NODE}
     protocol: ethereum
@@ -44,10 +44,10 @@ ${[...'abcdefghijk'].map((letter) => `  - { id: bank-${letter}, account: '${ACCO
  * the operator's own account: no call of the emulator copies from one account to another.
  */
 export async function deployMembers(python: string) {
-  const { blocks } = await toyChain(branch(60, 1));
-  const node = await ethereumNode({ blocks, head: 9 });
+  const { blocks } = await buildToyChain(buildBranch(60, 1));
+  const node = await startFakeEthereumNode({ blocks, head: 9 });
   const ministack = await startMinistack(python, { enforced: true });
-  const app = await deployedApp(ministack, configOf(node.url), { 'ledgerhold:no-composite': 'true' });
+  const app = await createCdkApp(ministack, renderConfig(node.url), { 'ledgerhold:no-composite': 'true' });
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--all', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
@@ -55,13 +55,13 @@ export async function deployMembers(python: string) {
   const iam = new IAMClient(ministack.connection);
   const [bucket = '', prefix = ''] = (await app.output('Vault')).replace('s3://', '').split('/');
   const vault = createS3Vault({ client: s3, bucket, prefix });
-  const arn = (name: string) => buildStateMachineArn({ account: ACCOUNT, region: REGION }, name);
+  const getMachineArn = (name: string) => buildStateMachineArn({ account: ACCOUNT, region: REGION }, name);
   const registry = { vault, clock: { now: () => new Date() }, network: NETWORK, by: 'a test' };
   const act = (member: string, what: MemberAction) => updateMember(registry, member, what);
   const share = (member: string) =>
     createS3Vault({ client: s3, bucket: `${member}-files`, prefix: getMemberPrefix(NETWORK, member) });
   const sealed = `chain/${NODE}/manifests/`;
-  const manifests = async (of: ReturnType<typeof share>): Promise<string[]> =>
+  const listManifestKeys = async (of: ReturnType<typeof share>): Promise<string[]> =>
     (await Array.fromAsync(of.list(sealed))).map(({ key }) => key).filter((key) => key.endsWith('.json'));
   let head = 9;
   return {
@@ -84,7 +84,7 @@ export async function deployMembers(python: string) {
     /** Of the schedule that starts deliveries, and of no other. */
     setHourly: async (State: 'ENABLED' | 'DISABLED', ScheduleExpression = 'rate(1 hour)'): Promise<void> => {
       const hourly = (await listSchedules(ministack)).find(
-        ({ Target }) => Target.Arn === arn(getDeliveryMachineName(NETWORK)),
+        ({ Target }) => Target.Arn === getMachineArn(getDeliveryMachineName(NETWORK)),
       );
       if (hourly === undefined) throw new Error('nothing starts deliveries');
       await changeSchedule(ministack, hourly, { State, ScheduleExpression });
@@ -93,20 +93,20 @@ export async function deployMembers(python: string) {
     withhold: (role: string, action: string) => withholdGrant(iam, role, action),
     member: async (id: string) => (await readMember(vault, id))?.value,
     /** One execution of the state machine that the hourly schedule starts, and of those of the members that it starts. */
-    deliver: async (): Promise<Ended> => {
-      const ended = await execute(sfn, arn(getDeliveryMachineName(NETWORK)), {});
-      await soon(
-        async () => ((await running(sfn, arn(getMemberMachineName(NETWORK)))) ? undefined : true),
+    deliver: async (): Promise<ExecutionResult> => {
+      const ended = await runStateMachine(sfn, getMachineArn(getDeliveryMachineName(NETWORK)), {});
+      await pollUntilDefined(
+        async () => ((await hasRunningExecution(sfn, getMachineArn(getMemberMachineName(NETWORK)))) ? undefined : true),
         'an end',
         200,
       );
       return ended;
     },
     /** The newest delivery to one member. */
-    deliveryTo: async (member: string): Promise<Ended | undefined> => {
-      const [executionArn] = await executionsOf(
+    deliveryTo: async (member: string): Promise<ExecutionResult | undefined> => {
+      const [executionArn] = await listExecutionArns(
         sfn,
-        arn(getMemberMachineName(NETWORK)),
+        getMachineArn(getMemberMachineName(NETWORK)),
         (each) => parseExecutionMember(each) === member,
       );
       if (executionArn === undefined) return undefined;
@@ -115,18 +115,20 @@ export async function deployMembers(python: string) {
     },
     /** Names of the executions that began a delivery to whoever lacks something. */
     starts: async (): Promise<string[]> =>
-      (await executionsOf(sfn, arn(getDeliveryMachineName(NETWORK)))).map((each) => each.replace(/^.*:/, '')),
+      (await listExecutionArns(sfn, getMachineArn(getDeliveryMachineName(NETWORK)))).map((each) =>
+        each.replace(/^.*:/, ''),
+      ),
     /** The chain has some blocks more, and a run of the deployed workflow seals them. */
-    seal: async (slot: string): Promise<Ended> => {
+    seal: async (slot: string): Promise<ExecutionResult> => {
       head += 4;
       node.setHead(head);
       const run = { network: NETWORK, node: NODE, protocol: 'ethereum', slot, reason: 'manual' };
-      return execute(sfn, arn(getChainMachineName(NETWORK, NODE)), { run });
+      return runStateMachine(sfn, getMachineArn(getChainMachineName(NETWORK, NODE)), { run });
     },
     /** Manifests that a member lacks. */
     lacking: async (member: string): Promise<string[]> => {
-      const held = await manifests(share(member));
-      return (await manifests(vault)).filter((key) => !held.includes(key));
+      const held = await listManifestKeys(share(member));
+      return (await listManifestKeys(vault)).filter((key) => !held.includes(key));
     },
     [Symbol.asyncDispose]: async () => {
       for (const client of [s3, sfn, iam]) client.destroy();
@@ -139,7 +141,11 @@ export async function deployMembers(python: string) {
 export type DeployedMembers = Awaited<ReturnType<typeof deployMembers>>;
 
 /** Newest first. */
-async function executionsOf(sfn: SFNClient, stateMachineArn: string, which = (_: string) => true): Promise<string[]> {
+async function listExecutionArns(
+  sfn: SFNClient,
+  stateMachineArn: string,
+  which = (_: string) => true,
+): Promise<string[]> {
   const { executions = [] } = await sfn.send(new ListExecutionsCommand({ stateMachineArn }));
   return executions
     .toSorted((a, b) => Number(b.startDate) - Number(a.startDate))
@@ -147,7 +153,7 @@ async function executionsOf(sfn: SFNClient, stateMachineArn: string, which = (_:
     .filter(which);
 }
 
-async function running(sfn: SFNClient, stateMachineArn: string): Promise<boolean> {
+async function hasRunningExecution(sfn: SFNClient, stateMachineArn: string): Promise<boolean> {
   const { executions = [] } = await sfn.send(new ListExecutionsCommand({ stateMachineArn, statusFilter: 'RUNNING' }));
   return executions.length > 0;
 }

@@ -5,14 +5,14 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { RunRequest } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { type DeployedApp, deployedApp, type Ended, execute } from './deployed-app.ts';
+import { createCdkApp, type DeployedApp, type ExecutionResult, runStateMachine } from './deployed-app.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from './ministack.ts';
 
 /** The stack of every config here. */
 export const STACK = 'Ledgerhold-acme';
 
 /** What each config has besides its nodes: the place, and what the stack does not read. */
-export const COMMON = `
+export const COMMON_CONFIG = `
 network: acme
 aws: { account: '${ACCOUNT}', region: ${REGION} }
 vault: { folder: ./vault }
@@ -20,7 +20,7 @@ encryption: none
 signing: { keyFile: ./signing-key.pem }
 `;
 
-const CONFIG = `${COMMON}
+const CONFIG = `${COMMON_CONFIG}
 nodes:
   - name: synchronizer-1
     protocol: canton
@@ -33,7 +33,7 @@ nodes:
 const components = ['participant', 'mediator'].map((name) => ({ component: name, role: name }));
 
 /** The input of a run of the one node that is deployed. */
-export const runAt = (slot: string) =>
+export const buildRunRequest = (slot: string) =>
   RunRequest.parse({
     network: 'acme',
     node: 'synchronizer-1',
@@ -54,9 +54,9 @@ export interface DeployedNetwork extends AsyncDisposable {
   readonly s3: S3Client;
   readonly kms: KMSClient;
   readonly rds: RDSClient;
-  readonly run: (input: unknown) => Promise<Ended>;
+  readonly run: (input: unknown) => Promise<ExecutionResult>;
   /** One execution of the state machine that retention's schedule starts. */
-  readonly retain: () => Promise<Ended>;
+  readonly retain: () => Promise<ExecutionResult>;
 }
 
 export interface NetworkOptions {
@@ -68,7 +68,7 @@ export interface NetworkOptions {
 export async function deployNetwork(python: string, options: NetworkOptions = {}): Promise<DeployedNetwork> {
   const ministack = await startMinistack(python, options);
   const config = (await options.config?.(ministack)) ?? CONFIG;
-  const app = await deployedApp(ministack, config, { 'ledgerhold:no-composite': 'true' });
+  const app = await createCdkApp(ministack, config, { 'ledgerhold:no-composite': 'true' });
   await app.cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
   await app.cdk('deploy', '--require-approval', 'never');
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
@@ -88,8 +88,8 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
     kms,
     rds,
     vault: createS3Vault({ client: s3, bucket, prefix }),
-    run: (input) => execute(sfn, backup, input),
-    retain: () => execute(sfn, retention, {}),
+    run: (input) => runStateMachine(sfn, backup, input),
+    retain: () => runStateMachine(sfn, retention, {}),
     [Symbol.asyncDispose]: async () => {
       for (const client of [s3, sfn, kms, rds]) client.destroy();
       await ministack.stop();

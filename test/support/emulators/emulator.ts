@@ -7,20 +7,24 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { soon } from '../processes.ts';
+import { pollUntilDefined } from '../processes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 export const BIN = join(ROOT, 'node_modules/.bin');
 
 /** The folder of programs of an emulator, as `scripts/install-emulators.sh` puts it; undefined if it is not there. */
-export function programsOf(emulator: 'ministack' | 'moto' | 'aws-cli'): string | undefined {
+export function findEmulatorBin(emulator: 'ministack' | 'moto' | 'aws-cli'): string | undefined {
   const home = join(process.env['LEDGERHOLD_CACHE'] ?? join(homedir(), '.cache', 'ledgerhold'), emulator);
   return existsSync(join(home, 'installed')) ? join(home, 'bin') : undefined;
 }
 
 /** Skipped by name on a machine without the emulator; there, where a commit is judged, its absence is a failure. */
-export function describeWith(emulator: 'ministack' | 'moto', name: string, tests: (python: string) => void): void {
-  const programs = programsOf(emulator);
+export function describeWithEmulator(
+  emulator: 'ministack' | 'moto',
+  name: string,
+  tests: (python: string) => void,
+): void {
+  const programs = findEmulatorBin(emulator);
   const missing = `${name} (${emulator} is not installed: run scripts/install-emulators.sh)`;
   if (programs !== undefined) describe(name, () => tests(join(programs, 'python')));
   else if (process.env['CI'] === undefined) describe.skip(missing, () => test.todo('needs it'));
@@ -66,23 +70,23 @@ export async function startEmulator({ python, args, env, ready }: EmulatorProps)
     home,
     log: () => readFile(log, 'utf8').catch(() => ''),
     stop: async () => {
-      await end(server);
-      await free(port);
+      await stopProcess(server);
+      await waitForFreePort(port);
       await rm(home, { recursive: true, force: true, maxRetries: 5 });
     },
   };
-  await answers(server, emulator, () => ready(port, home));
+  await waitForEmulator(server, emulator, () => ready(port, home));
   return emulator;
 }
 
 /** The first start after an installation takes long: it compiles all of its modules. */
-async function answers(server: ChildProcess, emulator: Emulator, ready: () => Promise<boolean>): Promise<void> {
-  const answered = async (): Promise<true | undefined> => {
+async function waitForEmulator(server: ChildProcess, emulator: Emulator, ready: () => Promise<boolean>): Promise<void> {
+  const probe = async (): Promise<true | undefined> => {
     if (server.exitCode !== null) throw new Error(`it ended with ${server.exitCode}`);
     return (await ready().catch(() => false)) || undefined;
   };
   try {
-    await soon(answered, 'an answer of the emulator', 100);
+    await pollUntilDefined(probe, 'an answer of the emulator', 100);
   } catch (cause) {
     const said = await emulator.log();
     await emulator.stop();
@@ -91,7 +95,7 @@ async function answers(server: ChildProcess, emulator: Emulator, ready: () => Pr
 }
 
 /** It may ignore the first signal while a schedule of its own fires. */
-async function end(server: ChildProcess): Promise<void> {
+async function stopProcess(server: ChildProcess): Promise<void> {
   if (server.exitCode !== null || server.signalCode !== null) return;
   const ended = once(server, 'exit');
   server.kill();
@@ -101,11 +105,11 @@ async function end(server: ChildProcess): Promise<void> {
 }
 
 /** Until nobody listens on the port: a worker that outlives the emulator must not answer for the next. */
-async function free(port: number): Promise<void> {
+async function waitForFreePort(port: number): Promise<void> {
   const isFree = () =>
     fetch(`http://127.0.0.1:${port}`).then(
       () => undefined,
       () => true,
     );
-  await soon(isFree, `port ${port} is free after the emulator has ended`, 50);
+  await pollUntilDefined(isFree, `port ${port} is free after the emulator has ended`, 50);
 }

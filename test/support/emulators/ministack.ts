@@ -41,11 +41,11 @@ export async function startMinistack(python: string, { enforced = false } = {}):
       GATEWAY_PORT: String(port),
       // Otherwise it listens on every interface for devices.
       IOT_MTLS_ENABLED: 'false',
-      ...(enforced ? { AUTH: 'true', USE_SSL: '1', ...certificate(home) } : {}),
+      ...(enforced ? { AUTH: 'true', USE_SSL: '1', ...createCertificate(home) } : {}),
     }),
     ready: async (port, home) =>
       enforced
-        ? (await statusOverTls(`https://127.0.0.1:${port}/_ministack/ready`, join(home, 'tls.crt'))) === 200
+        ? (await fetchHttpsStatus(`https://127.0.0.1:${port}/_ministack/ready`, join(home, 'tls.crt'))) === 200
         : (await fetch(`http://127.0.0.1:${port}/_ministack/ready`)).ok,
   });
   const endpoint = `${scheme}://127.0.0.1:${emulator.port}`;
@@ -65,7 +65,7 @@ export async function startMinistack(python: string, { enforced = false } = {}):
 }
 
 /** For loopback, of an hour: made anew each time, so that no other process trusts it. */
-function certificate(home: string): Record<string, string> {
+function createCertificate(home: string): Record<string, string> {
   const key = join(home, 'tls.key');
   const cert = join(home, 'tls.crt');
   const names = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
@@ -95,7 +95,7 @@ function certificate(home: string): Record<string, string> {
   return { MINISTACK_SSL_CERT: cert, MINISTACK_SSL_KEY: key };
 }
 
-async function statusOverTls(url: string, caFile: string): Promise<number | undefined> {
+async function fetchHttpsStatus(url: string, caFile: string): Promise<number | undefined> {
   const ca = await readFile(caFile);
   return new Promise((resolve, reject) => {
     get(url, { ca }, (answer) => resolve(answer.resume().statusCode)).on('error', reject);

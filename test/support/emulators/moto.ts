@@ -3,7 +3,7 @@ import { CreateRoleCommand, IAMClient } from '@aws-sdk/client-iam';
 import { CreateFunctionCommand, LambdaClient, type LambdaClientConfig } from '@aws-sdk/client-lambda';
 import { CreateStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
-import { bodyOf, serve } from '../loopback.ts';
+import { readRequestBody, serve } from '../loopback.ts';
 import { startEmulator } from './emulator.ts';
 
 const SHIM = join(import.meta.dirname, 'moto-shim.py');
@@ -26,7 +26,7 @@ export async function startMoto(python: string, names: readonly string[]): Promi
   let functions: Functions = {};
   const lambdas = await serve(async (request, response) => {
     const name = request.url?.slice(1) ?? '';
-    const input: unknown = JSON.parse(await bodyOf(request));
+    const input: unknown = JSON.parse(await readRequestBody(request));
     try {
       response.end(JSON.stringify((await functions[name]?.(input)) ?? null));
     } catch (error) {

@@ -3,19 +3,19 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DescribeKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { PutBucketEncryptionCommand, S3Client } from '@aws-sdk/client-s3';
-import { ended, PROGRAM, type Said } from '../cli/world.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../cli/world.ts';
 import type { DeployedApp } from './deployed-app.ts';
-import { programsOf } from './emulator.ts';
+import { findEmulatorBin } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
 /** All that the command has a client for, so that no call leaves this machine. */
 const SERVICES = ['CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
 
 /** Runs `ledgerhold … --json` beside the deployed config, as the account's root. */
-export function ledgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<Said> {
+export function runLedgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<ProgramResult> {
   const { AWS_ENDPOINT_URL: endpoint, ...others } = env;
   const services = SERVICES.map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
-  return ended(
+  return waitForResult(
     spawn(process.execPath, [PROGRAM, ...args, '--json'], {
       cwd: home,
       env: { ...others, ...Object.fromEntries(services), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
@@ -25,7 +25,7 @@ export function ledgerhold({ home, env }: Ministack, ...args: readonly string[])
 
 /** Removes stacks with the commands of `docs/deploy.md`. */
 export async function removeStacks({ env }: Ministack, app: DeployedApp, names: readonly string[]): Promise<void> {
-  const aws = join(programsOf('aws-cli') ?? '', 'aws');
+  const aws = join(findEmulatorBin('aws-cli') ?? '', 'aws');
   for (const name of names) {
     const args = ['update-termination-protection', '--stack-name', name, '--no-enable-termination-protection'];
     await promisify(execFile)(aws, ['cloudformation', ...args], { env: { ...process.env, ...env } });

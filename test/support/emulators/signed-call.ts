@@ -24,7 +24,7 @@ export class Sha256 {
 }
 
 /** One call of an API behind API Gateway, over TLS, signed as the SDK signs; without credentials not at all. */
-export async function signedCall(
+export async function sendSignedRequest(
   {
     url,
     region,

@@ -6,7 +6,7 @@ import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { soon } from '../processes.ts';
+import { pollUntilDefined } from '../processes.ts';
 
 /** A running S3 server of one's own, with nothing in it. */
 export interface Versitygw {
@@ -71,10 +71,10 @@ export async function startVersitygw(binary: string, { versions = false } = {}):
   );
   const endpoint = `http://127.0.0.1:${port}`;
   const stop = async () => {
-    await end(server);
+    await stopProcess(server);
     await rm(home, { recursive: true });
   };
-  await answers(server, endpoint, stop);
+  await waitForServer(server, endpoint, stop);
   const createAccount = async (account: string): Promise<Keys> => {
     const user = ['create-user', '-a', account, '-s', SECRET, '-r', 'userplus'];
     const admin = ['admin', '-a', ROOT.accessKeyId, '-s', ROOT.secretAccessKey, '--er', endpoint];
@@ -85,7 +85,7 @@ export async function startVersitygw(binary: string, { versions = false } = {}):
 }
 
 /** Another account on the server, which owns the buckets that it makes. Its id is its access key, as in policies here. */
-export async function newAccount(
+export async function createVersitygwAccount(
   { endpoint }: Versitygw,
   id: string,
 ): Promise<{ accessKeyId: string; secretAccessKey: string }> {
@@ -101,22 +101,22 @@ export async function newAccount(
 }
 
 /** Waits for the first HTTP answer. */
-async function answers(server: ChildProcess, endpoint: string, stop: () => Promise<void>): Promise<void> {
-  const answered = async (): Promise<true | undefined> => {
+async function waitForServer(server: ChildProcess, endpoint: string, stop: () => Promise<void>): Promise<void> {
+  const probe = async (): Promise<true | undefined> => {
     if (server.exitCode !== null) throw new Error(`versitygw ended with ${server.exitCode}`);
     const answer = await fetch(endpoint).catch(() => undefined);
     await answer?.arrayBuffer();
     return answer && true;
   };
   try {
-    await soon(answered, `an answer of versitygw at ${endpoint}`, 50);
+    await pollUntilDefined(probe, `an answer of versitygw at ${endpoint}`, 50);
   } catch (error) {
     await stop();
     throw error;
   }
 }
 
-async function end(server: ChildProcess): Promise<void> {
+async function stopProcess(server: ChildProcess): Promise<void> {
   if (server.exitCode !== null || server.signalCode !== null) return;
   const ended = once(server, 'exit');
   server.kill();

@@ -7,7 +7,7 @@ export interface Signed {
 }
 
 /** An event of a Lambda behind a REST API with AWS_IAM, with the members that API Gateway sends. */
-export function apiEvent(signed: Signed | undefined, method: string, url: string, body?: unknown): ApiEvent {
+export function buildApiEvent(signed: Signed | undefined, method: string, url: string, body?: unknown): ApiEvent {
   const [path = '', search = ''] = url.split('?');
   const { account, arn = `arn:aws:sts::${account}:assumed-role/ledger-ops/ann` } = signed ?? { account: '' };
   return ApiEvent.parse({

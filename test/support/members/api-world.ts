@@ -3,7 +3,7 @@ import { run } from '../../../lambdas/member-api/run.ts';
 import { type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import { Instant, NetworkName } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { apiEvent, type Signed } from './api-event.ts';
+import { buildApiEvent, type Signed } from './api-event.ts';
 
 export const OPERATOR: Signed = { account: '111111111111' };
 export const BANK_A: Signed = { account: '222222222222' };
@@ -11,7 +11,7 @@ export const BANK_B: Signed = { account: '333333333333' };
 export const STRANGER: Signed = { account: '999999999999' };
 
 /** The API over a vault in memory, in a network of two members and one chain that is switched off. */
-export function apiWorld() {
+export function createApiFixture() {
   const vault = new MemoryVault();
   let now = Date.parse('2026-11-01T00:00:00Z');
   const failures: unknown[] = [];
@@ -45,17 +45,20 @@ export function apiWorld() {
       now = to.getTime();
     },
     call: async (signed: Signed | undefined, method: string, url: string, body?: unknown) => {
-      const { statusCode, body: text } = await run(apiEvent(signed, method, url, body), ports);
+      const { statusCode, body: text } = await run(buildApiEvent(signed, method, url, body), ports);
       return { status: statusCode, json: JSON.parse(text) };
     },
   };
 }
 
 /** The registry as the operator's own commands act on it. */
-export const registryOf = ({ ports }: ReturnType<typeof apiWorld>) => ({ ...ports, by: 'the operator' });
+export const getOperatorRegistry = ({ ports }: ReturnType<typeof createApiFixture>) => ({
+  ...ports,
+  by: 'the operator',
+});
 
 /** A check that finds nothing. */
-export const SOUND: MemberAction = {
+export const PASSED_CHECK: MemberAction = {
   what: 'check',
   report: { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults: [] },
 };

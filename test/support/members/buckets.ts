@@ -3,7 +3,7 @@ import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER, type S3Memory, type S3Request } from '../../fakes/aws/s3-memory.ts';
-import { ofThisRealm } from '../this-realm.ts';
+import { withSameRealmErrors } from '../this-realm.ts';
 
 export const PREFIX = getMemberPrefix('acme', 'bank-a');
 export const SOURCE = 'acme/';
@@ -11,29 +11,31 @@ export const NOW = new Date('2026-11-24T12:00:00.000Z');
 
 const ADDS: readonly string[] = ['PutObject', 'CopyObject', 'CreateMultipartUpload', 'UploadPart', 'UploadPartCopy'];
 const ENDS: readonly string[] = ['CompleteMultipartUpload', 'AbortMultipartUpload'];
-const NAMES_A_CONDITION: readonly string[] = ['PutObject', 'CopyObject', 'CompleteMultipartUpload'];
+const CONDITIONAL_OPERATIONS: readonly string[] = ['PutObject', 'CopyObject', 'CompleteMultipartUpload'];
 
 /** What a member's policy lets us do, and our own vault's: add under the prefix on condition, read what is copied. */
-export function addOnly({ operation, key, headers }: S3Request): boolean {
+export function isAllowedAddOnly({ operation, key, headers }: S3Request): boolean {
   if (key.startsWith(SOURCE)) return operation === 'HeadObject';
   if (!key.startsWith(PREFIX) || ![...ADDS, ...ENDS].includes(operation)) return false;
-  return !NAMES_A_CONDITION.includes(operation) || headers['if-none-match'] === '*';
+  return !CONDITIONAL_OPERATIONS.includes(operation) || headers['if-none-match'] === '*';
 }
 
 /** The same with `--grant-reads`: what is absent is refused like what is closed, as S3 does where nothing may be listed. */
-export const addAndRead =
+export const createAddAndReadPolicy =
   ({ objects }: S3Memory) =>
   (request: S3Request): boolean =>
-    addOnly(request) ||
+    isAllowedAddOnly(request) ||
     (request.operation === 'GetObject' && request.key.startsWith(PREFIX) && objects.has(request.key));
 
 /** The fake with a member's bucket and its policy, and a vault of ours to copy from. Waits take no time. */
-export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}) {
+export async function startMemberBucketFixture(more: Partial<S3DestinationOptions> = {}) {
   const fake = await startFaultyS3();
-  fake.memory.allows = addOnly;
+  fake.memory.allows = isAllowedAddOnly;
   Object.assign(fake.memory.bucket, { demandsCondition: true, copiesRangesAbove: 5e6 });
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
-  const client = ofThisRealm(createMemberS3Client({ region: 'eu-central-1', endpoint: fake.endpoint, credentials }));
+  const client = withSameRealmErrors(
+    createMemberS3Client({ region: 'eu-central-1', endpoint: fake.endpoint, credentials }),
+  );
   const waits: number[] = [];
   const wait = async (milliseconds: number) => void waits.push(milliseconds);
   const options: S3DestinationOptions = {
@@ -66,4 +68,4 @@ export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}
     },
   };
 }
-export type MemberBucketWorld = Awaited<ReturnType<typeof memberBucketWorld>>;
+export type MemberBucketFixture = Awaited<ReturnType<typeof startMemberBucketFixture>>;

@@ -6,7 +6,7 @@ import type { DeliveryModel } from './delivery-model.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
 /** Who has the public key finds nothing wrong with them. */
-export async function provenLaws({ vault }: DeliveryModel): Promise<string[]> {
+export async function checkReceiptsVerify({ vault }: DeliveryModel): Promise<string[]> {
   const publicKeys = [await unprovenSigner.publicKeyPem()];
   const { members } = await verifyVault({ vault, publicKeys, lookupProtocol: getProtocol, depth: 'structure' });
   if (members.length === 0) return ['there is nothing to prove'];
@@ -14,7 +14,7 @@ export async function provenLaws({ vault }: DeliveryModel): Promise<string[]> {
 }
 
 /** Receipts are a chain without a gap; of this registration they list what lies there, and nothing else. */
-export function receiptLaws(model: DeliveryModel, id: string, atRest: boolean): string[] {
+export function checkReceiptInvariants(model: DeliveryModel, id: string, atRest: boolean): string[] {
   const broken: string[] = [];
   const { since } = model.member(id);
   const receipts = [...model.vault.objects.keys()]

@@ -15,18 +15,18 @@ import { getSignatureKey } from '../../../src/vault/layout.ts';
 import { type DeliverBounds, type DeliveryEnd } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Doom, MortalVault } from '../../fakes/mortal-vault.ts';
-import type { Numbers } from '../numbers.ts';
+import { CrashableVault, type PlannedFailure } from '../../fakes/mortal-vault.ts';
+import type { SeededRandom } from '../numbers.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';
-import { newToySigner, ToyHistory, unprovenSigner } from './toy-deliveries.ts';
+import { createToySigner, ToyHistory, unprovenSigner } from './toy-deliveries.ts';
 
 /** What may go out: everything else of a vault is private. */
 const SHARED =
   /^(format\.json|keys\/[0-9a-f]{64}\.(pem|endorsed-by-[0-9a-f]{64}\.sig)|chain\/[^/]+\/([^/]+\.rlp|records\/[^/]+\.json|runs\/[^/]+\/\d+\/agreement\.json|manifests\/\d{8}(\.json|-[0-9a-f]{64}\.sig)))$/;
 
 /** So long may a delivery that is under way not know what the registry says by now, by what its own docs promise. */
-const UNAWARE_MS = 5_000;
+const MAX_REGISTRY_LAG_MS = 5_000;
 
 export const refusal: MemberFault = { name: 'ACCESS_DENIED', message: 'the policy says no', remedy: 'Mend it.' };
 const hijacked: MemberFault = { name: 'ANOTHER_OWNER', message: 'it is somebody else’s', remedy: 'Register another.' };
@@ -34,7 +34,7 @@ const hijacked: MemberFault = { name: 'ANOTHER_OWNER', message: 'it is somebody 
 export type Mode = 'well' | 'away' | 'loses answers' | 'hangs' | 'refuses' | 'slow';
 
 /** One place where files can go, with whatever a member's machine does wrong. */
-export class Place {
+export class ModelDestination {
   readonly objects = new Map<string, Uint8Array>();
   readonly path: string;
   readonly copies: boolean;
@@ -50,19 +50,19 @@ export class Place {
 
 /** What delivers: it sees the vault until it dies, and knows when a member has refused it. */
 export interface Process {
-  readonly vault: MortalVault;
+  readonly vault: CrashableVault;
   readonly due: ReadonlySet<string>;
   readonly refused: Map<string, number>;
 }
 
-export interface Asked {
-  readonly doom?: Doom | undefined;
+export interface DeliveryRequest {
+  readonly doom?: PlannedFailure | undefined;
   readonly bounds?: DeliverBounds;
   /** Milliseconds until it is told to end. */
   readonly patience?: number;
 }
 
-export interface Ended {
+export interface DeliveryOutcome {
   readonly ends?: Record<string, DeliveryEnd>;
   readonly error?: unknown;
   /** The vault, or the process, failed under way. */
@@ -71,13 +71,13 @@ export interface Ended {
   readonly refused: readonly Member[];
 }
 
-export const newSigner: Signer = newToySigner();
+export const newSigner: Signer = createToySigner();
 
 /** A vault, members' stores and deliveries that fail as the numbers say; `broken` holds every law that was not kept. */
 export class DeliveryModel {
   readonly vault = new MemoryVault();
   readonly time = new VirtualTime();
-  readonly places = new Map<string, Place>();
+  readonly places = new Map<string, ModelDestination>();
   readonly histories: readonly ToyHistory[];
   readonly broken: string[] = [];
   /** Bytes as they were sealed, while the vault's own are damaged. */
@@ -96,27 +96,27 @@ export class DeliveryModel {
   readonly without = new Map<string, number>();
   readonly everWithout = new Set<string>();
   readonly #acts: Promise<unknown>[] = [];
-  readonly #random: Numbers;
+  readonly #random: SeededRandom;
   readonly #read = new Map<string, { readonly value: unknown; readonly sha256: Sha256 }>();
   readonly #needs = new Map<string, readonly string[]>();
   puts = 0;
   /** Of a delivery that is given none. Milliseconds. */
   patience = 60_000;
 
-  constructor(random: Numbers, from: ReadonlyMap<string, Uint8Array> = new Map()) {
+  constructor(random: SeededRandom, from: ReadonlyMap<string, Uint8Array> = new Map()) {
     this.#random = random;
     for (const [key, bytes] of from) this.vault.objects.set(key, bytes);
     this.histories = ['consortium', 'second'].map((node) => new ToyHistory(this.vault, unprovenSigner, node));
   }
 
-  placeAt(path: string): Place {
-    const place = this.places.get(path) ?? new Place(path, this.#random.chance(0.2));
+  placeAt(path: string): ModelDestination {
+    const place = this.places.get(path) ?? new ModelDestination(path, this.#random.chance(0.2));
     this.places.set(path, place);
     return place;
   }
 
-  placeOf(id: string): Place {
-    return this.placeAt(pathOf(this.member(id)));
+  placeOf(id: string): ModelDestination {
+    return this.placeAt(getDestinationPath(this.member(id)));
   }
 
   /** As it was written last. */
@@ -141,7 +141,7 @@ export class DeliveryModel {
   async join(id: string, path: string): Promise<void> {
     const before = await readMember(this.vault, id);
     const at = this.time.clock.now().toISOString() as Member['at'];
-    const old = before === undefined ? undefined : pathOf(before.value);
+    const old = before === undefined ? undefined : getDestinationPath(before.value);
     await updateMember(this.registry, id, { what: 'register', destination: { kind: 'folder', path } });
     if (old !== undefined && old !== path) this.placeAt(old).forbiddenAt = this.time.now();
     await updateMember(this.registry, id, { what: 'check', report: { at, faults: [] } });
@@ -174,13 +174,13 @@ export class DeliveryModel {
     return [...this.vault.objects.keys()].filter((key) => SHARED.test(key) && wanted(key)).sort();
   }
 
-  held = (place: Place): string[] => [...place.objects.keys()].sort();
+  held = (place: ModelDestination): string[] => [...place.objects.keys()].sort();
 
   /** One delivery, by a process of its own, from its start to its end. */
-  async deliver(asked: Asked = {}): Promise<Ended> {
+  async deliver(asked: DeliveryRequest = {}): Promise<DeliveryOutcome> {
     const members = (await readMembers(this.vault)).members.map(({ value }) => value);
     const due = members.filter((member) => isDeliveryDue(member, this.time.clock.now())).map(({ member }) => member);
-    const vault = new MortalVault(this.vault, asked.doom);
+    const vault = new CrashableVault(this.vault, asked.doom);
     const refused = () => members.filter(({ member }) => process.refused.has(member));
     const process: Process = { vault, due: new Set(due), refused: new Map() };
     const stop = new AbortController();
@@ -208,7 +208,7 @@ export class DeliveryModel {
   }
 
   #destination(process: Process, member: Member): Destination {
-    const place = this.placeAt(pathOf(member));
+    const place = this.placeAt(getDestinationPath(member));
     return {
       url: `${place.path}/ledgerhold/acme/${member.member}`,
       check: async () => (place.stolen ? [hijacked] : []),
@@ -219,7 +219,7 @@ export class DeliveryModel {
   async #put(
     process: Process,
     { member }: Member,
-    place: Place,
+    place: ModelDestination,
     put: { item: Deliverable; body: () => AsyncIterable<Uint8Array>; signal: AbortSignal },
   ): Promise<Stored> {
     const { item, body, signal } = put;
@@ -239,46 +239,47 @@ export class DeliveryModel {
     if (place.mode === 'refuses' && whim < 0.7) refuse(refusal);
     if (place.mode === 'away' && whim < 0.7) throw new MemberUnavailable('it is away', 'Wait.');
     if (place.mode === 'hangs' && whim < 0.5) await this.time.after(1e9, signal);
-    const taken = () => place.objects.has(item.key);
-    if (taken()) return { outcome: place.copies ? 'there' : 'same' };
+    const isTaken = () => place.objects.has(item.key);
+    if (isTaken()) return { outcome: place.copies ? 'there' : 'same' };
     const own = item.bytes ?? this.vault.objects.get(item.key);
     if (place.copies && (own === undefined || sha256(own) !== item.sha256))
       throw new HistoryDamaged('damaged', 'Mend it.');
-    const bytes = place.copies ? own : await whole(body());
+    const bytes = place.copies ? own : await readBody(body());
     // Twice is what a flaky line asks for: the second reading is no less proved than the first.
-    const again = this.#random.chance(0.05) && !place.copies ? await whole(body()) : bytes;
+    const again = this.#random.chance(0.05) && !place.copies ? await readBody(body()) : bytes;
     signal.throwIfAborted();
     process.vault.live();
     if (place.stolen) refuse(hijacked);
-    if (taken()) return { outcome: place.copies ? 'there' : 'same' };
+    if (isTaken()) return { outcome: place.copies ? 'there' : 'same' };
     this.#accept(place, item.key, again ?? new Uint8Array(), this.everWithout.has(member));
     if (place.mode === 'loses answers' && whim < 0.4) throw new MemberUnavailable('the answer was lost', 'Wait.');
     return { outcome: 'written' };
   }
 
-  #lawsOfBegin(process: Process, member: string, place: Place, { key, kind }: Deliverable): void {
+  #lawsOfBegin(process: Process, member: string, place: ModelDestination, { key, kind }: Deliverable): void {
     const late = this.time.now();
     if (!process.due.has(member)) this.broken.push(`${member} got ${key}, and was not due`);
-    if (late > place.forbiddenAt + UNAWARE_MS) this.broken.push(`${key} went to ${place.path}, which nobody wants`);
-    if (late > (this.off.get(member) ?? Infinity) + UNAWARE_MS)
+    if (late > place.forbiddenAt + MAX_REGISTRY_LAG_MS)
+      this.broken.push(`${key} went to ${place.path}, which nobody wants`);
+    if (late > (this.off.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
       this.broken.push(`${member} got ${key} while it is off`);
-    if (kind === 'file' && late > (this.without.get(member) ?? Infinity) + UNAWARE_MS)
+    if (kind === 'file' && late > (this.without.get(member) ?? Infinity) + MAX_REGISTRY_LAG_MS)
       this.broken.push(`${member} got ${key}, and takes no files`);
     if (late > (process.refused.get(member) ?? Infinity)) this.broken.push(`${member} refused, and was asked again`);
   }
 
   /** Stores an object, and holds against the laws what a member sees from then on. */
-  #accept({ objects, path }: Place, key: string, bytes: Uint8Array, perhapsWithout: boolean): void {
-    const say = (what: string) => this.broken.push(`${path}: ${what}`);
+  #accept({ objects, path }: ModelDestination, key: string, bytes: Uint8Array, perhapsWithout: boolean): void {
+    const reportViolation = (what: string) => this.broken.push(`${path}: ${what}`);
     const own = this.sealed.get(key) ?? this.vault.objects.get(key);
-    if (!SHARED.test(key)) say(`${key} is private`);
-    if (objects.has(key)) say(`${key} was written twice`);
-    if (own === undefined || Buffer.compare(own, bytes) !== 0) say(`${key} has other bytes than the vault`);
+    if (!SHARED.test(key)) reportViolation(`${key} is private`);
+    if (objects.has(key)) reportViolation(`${key} was written twice`);
+    if (own === undefined || Buffer.compare(own, bytes) !== 0) reportViolation(`${key} has other bytes than the vault`);
     objects.set(key, bytes);
     if (!/\/manifests\/\d{8}\.json$/.test(key)) return;
     for (const need of this.#needsOf(key, bytes)) {
       if (perhapsWithout && need.endsWith('.rlp')) continue;
-      if (!objects.has(need)) say(`${key} is there, and ${need} is not`);
+      if (!objects.has(need)) reportViolation(`${key} is there, and ${need} is not`);
     }
   }
 
@@ -299,11 +300,12 @@ export class DeliveryModel {
   }
 }
 
-const pathOf = ({ destination }: Member): string => (destination?.kind === 'folder' ? destination.path : '/nowhere');
+const getDestinationPath = ({ destination }: Member): string =>
+  destination?.kind === 'folder' ? destination.path : '/nowhere';
 
 const isWanted = (key: string, chains: readonly string[] | null): boolean =>
   chains === null || !key.startsWith('chain/') || chains.includes(key.split('/')[1] ?? '');
 
-async function whole(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+async function readBody(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   return Buffer.concat(await Array.fromAsync(body));
 }

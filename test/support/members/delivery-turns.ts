@@ -4,12 +4,12 @@ import type { Dimension } from '../../../src/core/alarms/gauges.ts';
 import { type Member, type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
-import { deliveryWorld } from './delivery-world.ts';
+import { createDeliveryFixture } from './delivery-world.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
 /** Looks and turns as on AWS, over stores in memory. */
-export function deployedDelivery() {
-  const world = deliveryWorld();
+export function createDeployedDelivery() {
+  const world = createDeliveryFixture();
   const gauges: Record<string, number> = {};
   const journal = { note: () => {}, failure: () => {} };
   const busy = new Set<string>();

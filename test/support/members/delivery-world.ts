@@ -2,7 +2,7 @@ import type { Member } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { type DeliverOptions, type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readDeliveryReceipts } from '../../../src/vault/members/deliveries.ts';
-import { machineTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
+import { systemTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { type ReadBounds, readBackMember } from '../../../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
@@ -11,7 +11,7 @@ import { deliverOrThrow } from './deliver-or-throw.ts';
 import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';
 
 /** A vault with a history, and members whose stores are in memory. */
-export function deliveryWorld() {
+export function createDeliveryFixture() {
   const vault = new MemoryVault();
   const history = new ToyHistory(vault);
   const second = new ToyHistory(vault, unprovenSigner, 'second');
@@ -61,7 +61,7 @@ export function deliveryWorld() {
   const run = async (
     bounds: DeliverOptions = {},
     signal = AbortSignal.any([]),
-    timer = machineTimer,
+    timer = systemTimer,
     told: Pick<DeliverPorts, 'onArrived'> = {},
   ) => {
     const members = (await readMembers(vault)).members.map(({ value }) => value);

@@ -2,7 +2,7 @@
 export type Deployed = Readonly<Record<string, string>>;
 
 /** Does for a template what CloudFormation does when it is deployed. Throws where it does not know a name. */
-export function filled(value: unknown, deployed: Deployed): unknown {
+export function resolveTemplate(value: unknown, deployed: Deployed): unknown {
   const lookup = (name: string): string => {
     const found = deployed[name];
     if (found === undefined) throw new Error(`the template names ${name}, which is not known`);

@@ -11,7 +11,7 @@ import type { Destination } from '../../../src/core/members/delivery.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw } from '../emulators/versitygw.ts';
-import { policyForVersitygw } from './versitygw-policy.ts';
+import { buildVersitygwPolicy } from './versitygw-policy.ts';
 
 export const US = '999999999999';
 export const MEMBERS = { 'bank-a': '111111111111', 'bank-b': '222222222222', 'bank-c': '333333333333' } as const;
@@ -31,33 +31,33 @@ interface Kind {
 }
 
 /** Ours and three members, each with a bucket with versions, on one server that enforces policies across accounts. */
-export async function fourParties(binary: string) {
+export async function startFourParties(binary: string) {
   const server = await startVersitygw(binary, { versions: true });
   const clients: S3Client[] = [];
-  const clientOf = <C extends S3Client>(client: C): C => {
+  const trackClient = <C extends S3Client>(client: C): C => {
     clients.push(client);
     return client;
   };
-  const party = async (account: string, bucket: string): Promise<Party> => {
+  const createParty = async (account: string, bucket: string): Promise<Party> => {
     const credentials = await server.createAccount(account);
-    const client = clientOf(createS3Client({ ...server, credentials }));
+    const client = trackClient(createS3Client({ ...server, credentials }));
     await client.send(new CreateBucketCommand({ Bucket: bucket }));
     const VersioningConfiguration = { Status: 'Enabled' } as const;
     await client.send(new PutBucketVersioningCommand({ Bucket: bucket, VersioningConfiguration }));
     return { account, bucket, client };
   };
-  const us = await party(US, 'vault');
+  const us = await createParty(US, 'vault');
   const members = {} as Record<MemberName, Party>;
   for (const member of Object.keys(MEMBERS) as MemberName[]) {
-    const made = await party(MEMBERS[member], member);
+    const made = await createParty(MEMBERS[member], member);
     const access = { network: 'acme', member, operatorAccount: US, bucket: made.bucket };
-    const Policy = policyForVersitygw(access, made.account);
+    const Policy = buildVersitygwPolicy(access, made.account);
     await made.client.send(new PutBucketPolicyCommand({ Bucket: made.bucket, Policy }));
     members[member] = made;
   }
-  const ours = clientOf(createMemberS3Client({ ...server, credentials: await keysOf(us.client) }));
+  const ours = trackClient(createMemberS3Client({ ...server, credentials: await getCredentials(us.client) }));
   const source = { client: us.client, bucket: us.bucket, prefix: 'acme', account: US };
-  const vaultOf = ({ client, bucket, account }: Party, prefix: string): Vault =>
+  const openPartyVault = ({ client, bucket, account }: Party, prefix: string): Vault =>
     createS3Vault({ client, bucket, account, prefix });
   return {
     us,
@@ -65,7 +65,7 @@ export async function fourParties(binary: string) {
     ours,
     vault: createS3Vault(source),
     /** What lies at a member, as the member sees it. */
-    share: (member: MemberName) => vaultOf(members[member], getMemberPrefix('acme', member)),
+    share: (member: MemberName) => openPartyVault(members[member], getMemberPrefix('acme', member)),
     destination: (member: MemberName, { copies, otherServer = true }: Kind, of: Partial<Party> = {}): Destination =>
       createS3Destination(
         {
@@ -87,6 +87,6 @@ export async function fourParties(binary: string) {
   };
 }
 
-const keysOf = (client: S3Client) => client.config.credentials();
+const getCredentials = (client: S3Client) => client.config.credentials();
 
-export type FourParties = Awaited<ReturnType<typeof fourParties>>;
+export type FourParties = Awaited<ReturnType<typeof startFourParties>>;

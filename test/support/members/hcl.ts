@@ -12,7 +12,7 @@ export type Lookup = (reference: string) => string;
  * lists, references, `${reference}` in texts, and `jsonencode(…)`.
  */
 export function parseHcl(text: string, lookup: Lookup): HclFile {
-  return new Reader(tokens(text), lookup).body('');
+  return new Reader(tokenize(text), lookup).body('');
 }
 
 const TOKEN =
@@ -20,7 +20,7 @@ const TOKEN =
 
 type Token = readonly [kind: 'text' | 'word' | 'number' | 'mark' | 'end', text: string];
 
-function tokens(text: string): Token[] {
+function tokenize(text: string): Token[] {
   const found: Token[] = [];
   for (let at = 0; at < text.length; ) {
     TOKEN.lastIndex = at;

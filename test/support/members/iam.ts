@@ -19,7 +19,7 @@ export interface MemberCall {
 }
 
 /** Decides calls by a bucket's or a key's policy; rejects if a call cannot be judged. */
-export const memberIam =
+export const createMemberIamSimulator =
   (policy: PolicyDocument) =>
   async ({ by, action, key, context = {} }: MemberCall): Promise<boolean> => {
     const isS3 = action.startsWith('s3:');
@@ -35,13 +35,13 @@ export const memberIam =
             'aws:PrincipalArn': by.replace(/^arn:aws:sts::(\d+):assumed-role\/([^/]+)\/.*$/, 'arn:aws:iam::$1:role/$2'),
             'aws:SecureTransport': 'true',
             ...(isS3 && { 's3:TlsVersion': '1.3', 's3:ResourceAccount': MEMBER }),
-            ...told(context),
+            ...aliasEncryptionContext(context),
           },
         },
         identityPolicies: [{ name: 'everything', policy: EVERYTHING }],
         serviceControlPolicies: [],
         resourceControlPolicies: [],
-        resourcePolicy: told(policy),
+        resourcePolicy: aliasEncryptionContext(policy),
       },
       {},
     );
@@ -53,7 +53,7 @@ export const memberIam =
  * The simulator leaves out what a call says under `kms:EncryptionContext:…`, whose name holds a name of one's own. Under
  * the name of another text that such a call may have, and our policies do not use, it judges it like any other.
  */
-const told = <T>(spoken: T): T =>
+const aliasEncryptionContext = <T>(spoken: T): T =>
   JSON.parse(JSON.stringify(spoken).replaceAll('kms:EncryptionContext:aws:s3:arn', 'kms:RequestAlias'));
 
 const EVERYTHING = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }] };

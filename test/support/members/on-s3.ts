@@ -17,16 +17,16 @@ import type { MemberDestination } from '../../../src/core/members/destination.ts
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw, type Versitygw } from '../emulators/versitygw.ts';
-import { type FaultyLine, faultyLine } from '../faulty-line.ts';
-import { ofThisRealm } from '../this-realm.ts';
-import { policyForVersitygw } from './versitygw-policy.ts';
+import { type FaultyProxy, startFaultyProxy } from '../faulty-line.ts';
+import { withSameRealmErrors } from '../this-realm.ts';
+import { buildVersitygwPolicy } from './versitygw-policy.ts';
 
 export const NETWORK = NetworkName.parse('acme');
 const US = '999999999999';
 const THIEF = '666666666666';
 
 /** How the objects of a member come into its bucket. */
-export type Way = 'copies' | 'bodies' | 'parts';
+export type TransferMode = 'copies' | 'bodies' | 'parts';
 
 /** What was put under a key, by its versions; more than one is the same bytes again, or something was overwritten. */
 export interface Versions {
@@ -39,7 +39,7 @@ const pace = { wait: (ms: number) => sleep(ms / 50), random: Math.random };
 
 /** A real S3 server with accounts of ours, of members and of a thief, and a line to it that a test can spoil. */
 export class MembersOnS3 implements AsyncDisposable {
-  readonly line: FaultyLine;
+  readonly line: FaultyProxy;
   readonly #server: Versitygw;
   readonly #clients: S3Client[];
   readonly #ours: S3Client;
@@ -49,27 +49,29 @@ export class MembersOnS3 implements AsyncDisposable {
 
   static async start(binary: string, ids: readonly string[]): Promise<MembersOnS3> {
     const server = await startVersitygw(binary, { versions: true });
-    const line = await faultyLine(server.endpoint);
+    const line = await startFaultyProxy(server.endpoint);
     const keys = new Map<string, Awaited<ReturnType<Versitygw['createAccount']>>>();
     // One after the other: they are lines of one file.
-    for (const account of [US, THIEF, ...ids.map(accountOf)]) keys.set(account, await server.createAccount(account));
+    for (const account of [US, THIEF, ...ids.map(getAccountId)]) keys.set(account, await server.createAccount(account));
     return new MembersOnS3(server, line, (account) => keys.get(account) ?? server.credentials, ids);
   }
 
   private constructor(
     server: Versitygw,
-    line: FaultyLine,
+    line: FaultyProxy,
     keysOf: (account: string) => Versitygw['credentials'],
     ids: readonly string[],
   ) {
     const { region, endpoint } = server;
-    const direct = (account: string) => createS3Client({ region, endpoint, credentials: keysOf(account) });
+    const createDirectClient = (account: string) => createS3Client({ region, endpoint, credentials: keysOf(account) });
     this.#server = server;
     this.line = line;
-    this.#us = direct(US);
-    this.#thief = direct(THIEF);
-    this.#members = new Map(ids.map((id) => [id, direct(accountOf(id))]));
-    this.#ours = ofThisRealm(createMemberS3Client({ region, endpoint: line.endpoint, credentials: keysOf(US) }));
+    this.#us = createDirectClient(US);
+    this.#thief = createDirectClient(THIEF);
+    this.#members = new Map(ids.map((id) => [id, createDirectClient(getAccountId(id))]));
+    this.#ours = withSameRealmErrors(
+      createMemberS3Client({ region, endpoint: line.endpoint, credentials: keysOf(US) }),
+    );
     this.#clients = [this.#us, this.#thief, this.#ours, ...this.#members.values()];
   }
 
@@ -90,14 +92,14 @@ export class MembersOnS3 implements AsyncDisposable {
 
   async letIn(id: string, bucket: string): Promise<void> {
     const access = { network: NETWORK, member: id, operatorAccount: US, bucket };
-    const Policy = policyForVersitygw(access, accountOf(id));
+    const Policy = buildVersitygwPolicy(access, getAccountId(id));
     await this.#owner(id).send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
   }
 
   /** The member takes back what its policy allowed us. */
   async shutOut(id: string, bucket: string): Promise<void> {
     await this.#owner(id).send(
-      new PutBucketPolicyCommand({ Bucket: bucket, Policy: everything(bucket, accountOf(id)) }),
+      new PutBucketPolicyCommand({ Bucket: bucket, Policy: buildAllowAllPolicy(bucket, getAccountId(id)) }),
     );
   }
 
@@ -109,7 +111,9 @@ export class MembersOnS3 implements AsyncDisposable {
     if (Objects.length > 0) await client.send(new DeleteObjectsCommand({ Bucket: bucket, Delete: { Objects } }));
     await client.send(new DeleteBucketCommand({ Bucket: bucket }));
     await this.#thief.send(new CreateBucketCommand({ Bucket: bucket }));
-    await this.#thief.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy: everything(bucket, THIEF, US) }));
+    await this.#thief.send(
+      new PutBucketPolicyCommand({ Bucket: bucket, Policy: buildAllowAllPolicy(bucket, THIEF, US) }),
+    );
   }
 
   async heldByThief(bucket: string): Promise<number> {
@@ -117,21 +121,21 @@ export class MembersOnS3 implements AsyncDisposable {
   }
 
   openDestination(id: string): MemberDestination & { kind: 'bucket' } {
-    return { kind: 'bucket', bucket: id, region: this.#server.region, account: accountOf(id) };
+    return { kind: 'bucket', bucket: id, region: this.#server.region, account: getAccountId(id) };
   }
 
   /** What lies at a member, as the member sees it. */
   share = (id: string, bucket: string): Vault =>
-    createS3Vault({ client: this.#owner(id), bucket, account: accountOf(id), prefix: getMemberPrefix(NETWORK, id) });
+    createS3Vault({ client: this.#owner(id), bucket, account: getAccountId(id), prefix: getMemberPrefix(NETWORK, id) });
 
   /** As it is delivered to, over the line. Every bucket here is OVERWRITABLE, which is no fault of its owner. */
-  destination(id: string, bucket: string, way: Way, vaultBucket: string): Destination {
+  destination(id: string, bucket: string, way: TransferMode, vaultBucket: string): Destination {
     const source = { client: this.#ours, bucket: vaultBucket, prefix: NETWORK, account: US };
     const destination = createS3Destination(
       {
         client: this.#ours,
         bucket,
-        account: accountOf(id),
+        account: getAccountId(id),
         region: this.#server.region,
         pace,
         prefix: getMemberPrefix(NETWORK, id),
@@ -181,9 +185,9 @@ export class MembersOnS3 implements AsyncDisposable {
 }
 
 /** `m3` has the account 100000000003. */
-const accountOf = (id: string): string => `1${id.replace(/\D/g, '').padStart(11, '0')}`;
+const getAccountId = (id: string): string => `1${id.replace(/\D/g, '').padStart(11, '0')}`;
 
-const everything = (bucket: string, ...accounts: string[]): string =>
+const buildAllowAllPolicy = (bucket: string, ...accounts: string[]): string =>
   JSON.stringify({
     Version: '2012-10-17',
     Statement: [

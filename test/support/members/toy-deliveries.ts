@@ -10,7 +10,7 @@ import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } f
 import { endorseKey, publishKey } from '../../../src/vault/trust.ts';
 
 /** A key of its own, in memory. */
-export function newToySigner(): Signer {
+export function createToySigner(): Signer {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
   return {
@@ -21,9 +21,9 @@ export function newToySigner(): Signer {
 }
 
 /** Of tests that hold no signature against a key from outside. */
-export const unprovenSigner = newToySigner();
+export const unprovenSigner = createToySigner();
 
-const hashOf = (text: string): string => `0x${createHash('sha256').update(text).digest('hex')}`;
+const hashText = (text: string): string => `0x${createHash('sha256').update(text).digest('hex')}`;
 const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex') as Sha256;
 
 /** A history whose files are any bytes: what delivers never looks into them. */
@@ -69,17 +69,17 @@ export class ToyHistory {
       this.#blocks += 1;
       return { body, block: this.#blocks - 1, name: `${slot}-block-${this.#blocks - 1}-${this.#blocks - 1}.rlp` };
     });
-    const end = { number: this.#blocks - 1, hash: hashOf(`block ${this.#blocks - 1}`) };
+    const end = { number: this.#blocks - 1, hash: hashText(`block ${this.#blocks - 1}`) };
     const answer = { validator: 'bank-a', at, number: end.number, hash: end.hash, outcome: 'agrees' };
     const evidence = { end, rule: 'all', monitor: 'monitor', answers: [answer], rounds: 1 };
     const common = { network: 'acme', node, slot };
     const records = await Promise.all(
       files.map(async ({ body, block, name }) => {
-        async function* only() {
+        async function* streamBody() {
           yield body;
         }
-        await vault.writeOnce(getChainFileKey(node, name), only());
-        const ref = { number: block, hash: hashOf(`block ${block}`), parentHash: hashOf(`block ${block - 1}`) };
+        await vault.writeOnce(getChainFileKey(node, name), streamBody());
+        const ref = { number: block, hash: hashText(`block ${block}`), parentHash: hashText(`block ${block - 1}`) };
         const record = {
           format: 'ledgerhold/chain-record/1',
           ...common,

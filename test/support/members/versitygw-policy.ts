@@ -7,7 +7,7 @@ import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '../.
  * neither the one by which nothing is overwritten nor those about encryption. What it denies by these is left out, so that
  * this policy denies less than ours, and allows the same. A bucket with a policy wants its `owner` named, too.
  */
-export function policyForVersitygw(access: MemberAccess, owner: string): string {
+export function buildVersitygwPolicy(access: MemberAccess, owner: string): string {
   const { Version, Statement: ours } = buildMemberBucketPolicy(access);
   const everything = [buildBucketArn(access), `${buildBucketArn(access)}/*`];
   const known = ours.filter(isKnown).map(({ Condition: _, ...statement }) => {

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ServerProcess, startServer } from '../../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { soon } from '../processes.ts';
-import { connectTo } from '../sets/demo-network.ts';
+import { pollUntilDefined } from '../processes.ts';
+import { connectPostgres } from '../sets/demo-network.ts';
 
 const run = promisify(execFile);
 
@@ -29,24 +29,29 @@ export interface BackrestRepository {
 }
 
 /** Until everything is archived that these servers have committed by now. Only while they work. */
-export async function untilArchived(servers: Iterable<ThrowawayPostgres>): Promise<void> {
+export async function waitForWalArchive(servers: Iterable<ThrowawayPostgres>): Promise<void> {
   for (const server of servers) {
-    const client = await connectTo(server.url('postgres'));
+    const client = await connectPostgres(server.url('postgres'));
     const { rows } = await client.query<{ wal: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS wal');
     const isArchived = 'SELECT FROM pg_stat_archiver WHERE last_archived_wal >= $1';
-    const look = async () => (await client.query(isArchived, [rows[0]?.wal])).rowCount === 1 || undefined;
-    await soon(look, `the log of port ${server.port} is archived`, 100);
+    const probe = async () => (await client.query(isArchived, [rows[0]?.wal])).rowCount === 1 || undefined;
+    await pollUntilDefined(probe, `the log of port ${server.port} is archived`, 100);
     await client.end();
   }
 }
 
-export async function backrestRepository(): Promise<BackrestRepository> {
+export async function createBackrestRepository(): Promise<BackrestRepository> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-backrest-'));
   const config = join(folder, 'pgbackrest.conf');
   const environment = { PGBACKREST_CONFIG: config };
-  const pathOf = (name: string) => `${name}-path=${join(folder, name)}`;
+  const formatPathOption = (name: string) => `${name}-path=${join(folder, name)}`;
   // A file for each of a thousand small files would take seconds.
-  const global = [`repo1-path=${join(folder, 'repo')}`, pathOf('lock'), pathOf('spool'), 'repo1-bundle=y'];
+  const global = [
+    `repo1-path=${join(folder, 'repo')}`,
+    formatPathOption('lock'),
+    formatPathOption('spool'),
+    'repo1-bundle=y',
+  ];
   const more = [
     'repo1-retention-full=9',
     'log-level-file=off',
@@ -54,7 +59,7 @@ export async function backrestRepository(): Promise<BackrestRepository> {
     'compress-type=zst',
     'compress-level=1',
   ];
-  const ownerOf = async ({ socketDir }: ThrowawayPostgres) => {
+  const readOwner = async ({ socketDir }: ThrowawayPostgres) => {
     const { uid, gid } = await stat(socketDir);
     return process.getuid?.() === 0 ? { uid, gid } : {};
   };
@@ -81,7 +86,7 @@ export async function backrestRepository(): Promise<BackrestRepository> {
       await writeFile(config, ['[global]', ...global, ...more, ...sections, ''].join('\n'), { mode: 0o644 });
       await Promise.all(
         [...servers].map(async ([name, server]) => {
-          const owner = await ownerOf(server);
+          const owner = await readOwner(server);
           if (owner.uid !== undefined) await chown(folder, owner.uid, owner.gid);
           const options = {
             ...owner,

@@ -15,7 +15,7 @@ export interface FeatureServer {
 export const ROLES = { node: 'node', auditor: 'auditor', audit: 'audit' } as const;
 
 /** What the node does with its database: reads, writes, makes a table, calls functions that name no schema. */
-const LIFE = [
+const NODE_WORKLOAD = [
   'SELECT count(*) FROM ledger.events',
   "INSERT INTO ledger.events (id, body) VALUES (1000 + floor(random() * 1000000), 'Later')",
   'SELECT ledger.slug(body) FROM ledger.events LIMIT 1',
@@ -113,7 +113,7 @@ export async function makeFeatures(server: FeatureServer, database: string, icu:
 }
 
 /** What the database is beside its content; the mark of a restore is none of it. */
-export async function aboutDatabase({ admin }: FeatureServer, database: string): Promise<unknown> {
+export async function readDatabaseProperties({ admin }: FeatureServer, database: string): Promise<unknown> {
   const { rows } = await admin.query(
     `SELECT pg_get_userbyid(datdba) AS owner, pg_encoding_to_char(encoding) AS encoding, datcollate, datctype, datconnlimit,
        to_jsonb(d)->>'datlocprovider' AS provider, spcname AS tablespace,
@@ -127,7 +127,7 @@ export async function aboutDatabase({ admin }: FeatureServer, database: string):
 }
 
 /** Every row of every table, and every large object, by name. */
-export async function rowsOf(server: FeatureServer, database: string): Promise<Record<string, unknown>> {
+export async function readAllRows(server: FeatureServer, database: string): Promise<Record<string, unknown>> {
   const client = await server.connect(database);
   const { rows: tables } = await client.query<{ name: string; what: string }>(
     `SELECT c.oid::regclass::text AS name, CASE relkind WHEN 'S' THEN 'last_value' ELSE 't' END AS what FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -144,17 +144,17 @@ export async function rowsOf(server: FeatureServer, database: string): Promise<R
 }
 
 /** Does what the node did before, as the node; rejects with what it may no longer do. */
-export async function live(server: FeatureServer, database: string): Promise<void> {
+export async function runNodeWorkload(server: FeatureServer, database: string): Promise<void> {
   const client = await server.connect(database, ROLES.node);
   try {
-    await run(client, LIFE);
+    await run(client, NODE_WORKLOAD);
   } finally {
     await client.end();
   }
 }
 
 /** A schema as `pg_dump --schema-only` writes it, less what differs from one run to the next. */
-export const schemaLines = (dump: string): string[] =>
+export const normalizeSchemaDump = (dump: string): string[] =>
   dump.split('\n').filter((line) => line !== '' && !/^(?:--|\\(?:un)?restrict )/.test(line));
 
 /** What an ordinary owner's restore leaves out of it. */

@@ -6,7 +6,7 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 
 /** What a test tells the process that is to die: it applies the plan and kills itself at the given step. */
-export interface Doom {
+export interface CrashRequest {
   readonly plan: RestorePlan;
   readonly vault: string;
   readonly publicKey: string;
@@ -18,7 +18,7 @@ export interface Doom {
   readonly count: number;
 }
 
-const doom = JSON.parse(readFileSync(0, 'utf8')) as Doom;
+const doom = JSON.parse(readFileSync(0, 'utf8')) as CrashRequest;
 let seen = 0;
 await applyPlan(RestorePlan.parse(doom.plan), {
   vault: createFolderVault(doom.vault),

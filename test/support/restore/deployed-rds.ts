@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { jest } from '@jest/globals';
-import { createAttestingCaptureEnds } from '../../../lambdas/capture-ends.ts';
+import { createPredecessorTrackers } from '../../../lambdas/capture-trackers.ts';
 import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
 import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
@@ -13,11 +13,11 @@ import { parseConfig } from '../../../src/config/parse.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always, type Handlers } from '../../fakes/snapshots/world.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { type Handlers, holdStatus } from '../../fakes/snapshots/world.ts';
 import { runCli } from '../cli/cli.ts';
 import { serve } from '../loopback.ts';
-import { newKeys, toyRun, toySteps } from '../sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
 const HEAD = `network: acme
 aws: { account: '111111111111', region: eu-central-1 }
@@ -28,11 +28,12 @@ nodes:
 `;
 
 /** What RDS creates is available at the first look. */
-const AT_ONCE: Handlers = Object.fromEntries(
+const INSTANTLY_AVAILABLE: Handlers = Object.fromEntries(
   ['DescribeDBInstances', 'DescribeDBClusters'].map((action): [string, Handlers[string]] => [
     action,
     (params, world) => {
-      for (const each of [...world.instances.values(), ...world.clusters.values()]) each.course = always('available');
+      for (const each of [...world.instances.values(), ...world.clusters.values()])
+        each.course = holdStatus('available');
       return databaseCalls[action]?.(params, world) ?? {};
     },
   ]),
@@ -46,11 +47,11 @@ export async function deployNetwork(nodes: string) {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-'));
   let ahead = 0;
   const now = (): Date => new Date(Date.now() + ahead);
-  const rds = fakeRds({ now, calls: AT_ONCE });
-  rds.world.course = () => always('available', 100);
+  const rds = createFakeRds({ now, calls: INSTANTLY_AVAILABLE });
+  rds.world.course = () => holdStatus('available', 100);
   const server = await rds.serve();
   const otherServices = await serve((_, response) => response.writeHead(403).end());
-  const keys = newKeys();
+  const keys = generateKeys();
   const vault = createFolderVault(join(folder, 'vault'));
   await writeFile(join(folder, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   const environment = { ...process.env };
@@ -76,9 +77,9 @@ export async function deployNetwork(nodes: string) {
   };
   // A restore looks at RDS every 15 seconds.
   const realTimeout = setTimeout;
-  const shortened = (work: () => void, milliseconds = 0) =>
+  const skipPollDelay = (work: () => void, milliseconds = 0) =>
     realTimeout(work, milliseconds === 15_000 ? 0 : milliseconds);
-  const timeouts = jest.spyOn(globalThis, 'setTimeout').mockImplementation(shortened as typeof setTimeout);
+  const timeouts = jest.spyOn(globalThis, 'setTimeout').mockImplementation(skipPollDelay as typeof setTimeout);
   let runs = 0;
   return {
     folder,
@@ -103,11 +104,11 @@ export async function deployNetwork(nodes: string) {
       if (asked === undefined) throw new Error(`${node} is not deployed`);
       const { network, protocol, components } = asked;
       runs += 1;
-      const run = toyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
-      const steps = toySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
+      const run = buildToyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
+      const steps = createToySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
       steps.ports.captures = createDeployedCaptures({
-        ends: createAttestingCaptureEnds(reach),
-        sourceOf: (name, component) => createDeployedSource(getCaptureSources(deployed)[name]?.[component], reach),
+        ends: createPredecessorTrackers(reach),
+        findSource: (name, component) => createDeployedSource(getCaptureSources(deployed)[name]?.[component], reach),
       });
       await steps.claim();
       await steps.capture();

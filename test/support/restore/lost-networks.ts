@@ -1,7 +1,7 @@
 import type { Part, State } from '../../../src/core/restore/fit.ts';
 import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
-import { type Numbers, numbers } from '../numbers.ts';
+import { createSeededRandom, type SeededRandom } from '../numbers.ts';
 
 /** What a component has done: the ids of all its events, by synchronizer. An app and a ledger use `ledger`. */
 type Events = Readonly<Record<string, readonly number[]>>;
@@ -28,29 +28,29 @@ export interface LostNetwork {
 }
 
 /** Works for a while, with backups and earlier restores. Then some components are lost. */
-export function lostNetwork(seed: number): LostNetwork {
-  const random = numbers(seed);
-  const world: World = { random, members: membersOf(random), clock: 1, replaced: [] };
+export function generateLostNetwork(seed: number): LostNetwork {
+  const random = createSeededRandom(seed);
+  const world: World = { random, members: generateMembers(random), clock: 1, replaced: [] };
   for (let step = 10 + random.below(40); step > 0; step -= 1) {
     const at = random.next();
-    if (at < 0.7) work(world);
+    if (at < 0.7) advanceComponent(world);
     else if (at < 0.9) capture(world, random.one(world.members).node);
     else if (at < 0.95) restore(world, random.one(world.members));
-    else if (at < 0.97) failover(world);
+    else if (at < 0.97) promoteStandby(world);
     else undo(world);
   }
-  return afterLoss(world);
+  return buildLostNetwork(world);
 }
 
 interface World {
-  readonly random: Numbers;
+  readonly random: SeededRandom;
   readonly members: readonly Member[];
   clock: number;
   /** By the newest restore. Empty if it cannot be undone. */
   replaced: Replaced;
 }
 
-function membersOf(random: Numbers): Member[] {
+function generateMembers(random: SeededRandom): Member[] {
   const sequencers = Array.from({ length: 1 + random.below(2) }, (_, n) => `sync-${n + 1}`);
   const nodes = Array.from({ length: 1 + random.below(2) }, (_, n) => `node-${n + 1}`);
   const member = (node: string, role: Member['role'], reads: readonly string[], scopes: readonly string[]): Member => ({
@@ -78,14 +78,14 @@ function membersOf(random: Numbers): Member[] {
   ];
 }
 
-const named = (world: World, id: string): Member => {
+const getMember = (world: World, id: string): Member => {
   const found = world.members.find((each) => each.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
 /** One component goes on: a source has a new event, or a reader reads some of those that it lacks. */
-function work(world: World): void {
+function advanceComponent(world: World): void {
   const { random } = world;
   const member = random.one(world.members);
   world.clock += 1;
@@ -93,7 +93,7 @@ function work(world: World): void {
     member.events = { [member.node]: [...(member.events[member.node] ?? []), world.clock] };
     return;
   }
-  const source = named(world, random.one(member.reads));
+  const source = getMember(world, random.one(member.reads));
   const scope = member.role === 'app' ? 'ledger' : source.node;
   const there = source.events[scope] ?? [];
   const here = member.events[scope] ?? [];
@@ -115,12 +115,12 @@ function capture(world: World, node: string): void {
   if ((mine[0]?.sets.length ?? 0) >= 3) return;
   for (const member of mine.toReversed()) {
     member.sets.push({ set, at: id(world), events: member.events });
-    if (world.random.chance(0.5)) work(world);
+    if (world.random.chance(0.5)) advanceComponent(world);
   }
 }
 
 /** A standby takes over from a sequencer, and lacks its last events. */
-function failover(world: World): void {
+function promoteStandby(world: World): void {
   const { random, members } = world;
   const sequencer = random.one(members.filter(({ role }) => role === 'sequencer'));
   const { node, restored, events } = sequencer;
@@ -129,7 +129,7 @@ function failover(world: World): void {
   const old = all.filter((each) => each <= since);
   const kept = [...old, ...all.slice(old.length, old.length + random.below(all.length - old.length + 1))];
   sequencer.events = { [node]: kept };
-  const position = countersOf('sequencer', sequencer.events);
+  const position = computeCounters('sequencer', sequencer.events);
   restored.push({ at: id(world), set: '', to: Math.max(since, kept.at(-1) ?? 0), position });
   restore(world);
 }
@@ -139,10 +139,10 @@ function restore(world: World, first?: Member): void {
   const replaced: Replaced[number][] = [];
   let isWhole = true;
   for (const member of world.members) {
-    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, named(world, source).events));
+    const isWrong = !member.reads.every((source) => isPrefix(member, member.events, getMember(world, source).events));
     if (member !== first && !isWrong) continue;
     const fitting = member.sets.filter(({ events }) =>
-      member.reads.every((source) => isPrefix(member, events, named(world, source).events)),
+      member.reads.every((source) => isPrefix(member, events, getMember(world, source).events)),
     );
     const state = fitting.at(-1);
     if (state === undefined && !isWrong) continue;
@@ -165,7 +165,7 @@ function undo(world: World): void {
   const now = new Map(world.members.map((member) => [member, member.events]));
   for (const { member, events } of world.replaced) member.events = events;
   const isWhole = world.members.every((member) =>
-    member.reads.every((source) => isPrefix(member, member.events, named(world, source).events)),
+    member.reads.every((source) => isPrefix(member, member.events, getMember(world, source).events)),
   );
   for (const { member } of world.replaced) {
     const newest = member.restored.at(-1);
@@ -184,7 +184,7 @@ function isPrefix(reader: Pick<Member, 'role'>, events: Events, source: Events):
   });
 }
 
-function afterLoss({ random, members, clock }: World): LostNetwork {
+function buildLostNetwork({ random, members, clock }: World): LostNetwork {
   const known = members.map((member) => {
     const stays = random.chance(0.5)
       ? []
@@ -195,7 +195,7 @@ function afterLoss({ random, members, clock }: World): LostNetwork {
   const parts = known.map(({ member, states }): Part => {
     const { id: name, node, role, restored } = member;
     const read = states.map(({ events, at, choice }): State => {
-      const reading = { status: 'known' as const, role, identity: null, counters: countersOf(role, events) };
+      const reading = { status: 'known' as const, role, identity: null, counters: computeCounters(role, events) };
       const unusable = choice.kind === 'set' && random.chance(0.1);
       return { choice, at, reading, ...(unusable && { against: 'it is damaged' }) };
     });
@@ -216,7 +216,7 @@ function afterLoss({ random, members, clock }: World): LostNetwork {
 }
 
 /** A sequencer's position is the time of its newest event. A ledger counts its events. */
-function countersOf(role: Member['role'], events: Events): Counter[] {
+function computeCounters(role: Member['role'], events: Events): Counter[] {
   return Object.entries(events).map(([scope, all]): Counter => {
     if (scope === 'ledger') {
       const name = role === 'app' ? 'ingested-offset' : 'ledger-end';

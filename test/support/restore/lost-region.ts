@@ -5,30 +5,35 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
 import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
 import { readPendingCopy, recordCopy } from '../../../src/vault/copies/pending-copy.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always } from '../../fakes/snapshots/world.ts';
-import { type RdsNetwork, rdsNetwork } from './rds-network.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/world.ts';
+import { type RdsNetwork, startRdsNetwork } from './rds-network.ts';
 
-export const THERE = { account: '222222222222', region: 'eu-west-1' };
+export const SECOND_LOCATION = { account: '222222222222', region: 'eu-west-1' };
 
 /** A network in RDS with a second vault in another account and Region. */
-export async function networkWithSecond() {
-  const network = await rdsNetwork();
+export async function startNetworkWithSecondVault() {
+  const network = await startRdsNetwork();
   const { folder, rds, clock } = network;
-  const there = fakeRds({ now: () => new Date(clock.now), ...THERE });
+  const there = createFakeRds({ now: () => new Date(clock.now), ...SECOND_LOCATION });
   there.world.elsewhere.push(rds.world);
   const server = await there.serve();
   const vault = createFolderVault(join(folder, 'vault'));
   const second = createFolderVault(join(folder, 'second'));
-  const key = `arn:aws:kms:${THERE.region}:${THERE.account}:alias/ledgerhold-acme_Second`;
-  const copier = createRdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
+  const key = `arn:aws:kms:${SECOND_LOCATION.region}:${SECOND_LOCATION.account}:alias/ledgerhold-acme_Second`;
+  const copier = createRdsCopier({
+    here: rds.client(),
+    there: there.client(),
+    key,
+    shareWith: SECOND_LOCATION.account,
+  });
   const copySnapshots = async (): Promise<void> => {
     for (const lacking of await listMissingCopies(vault, second, 100)) {
       const wanted = await readPendingCopy(lacking, { vault, second });
       if (wanted === undefined) throw new Error('a lacking copy is wanted');
       await takeSnapshot(rds, wanted.reference);
       await copier.share(wanted.order);
-      there.world.course = () => always('available', 100);
+      there.world.course = () => holdStatus('available', 100);
       await copier.begin(wanted.order, new Date(clock.now));
       const copy = await copier.copy(wanted.order);
       if (copy === undefined) throw new Error('RDS has made the copy');
@@ -45,7 +50,7 @@ export async function networkWithSecond() {
       process.env['AWS_ENDPOINT_URL_RDS'] = server.origin;
       const file = join(folder, 'ledgerhold.yaml');
       const text = (await readFile(file, 'utf8')).replace('./vault', './second');
-      const place = `aws: { account: '${THERE.account}', region: ${THERE.region} }\n`;
+      const place = `aws: { account: '${SECOND_LOCATION.account}', region: ${SECOND_LOCATION.region} }\n`;
       await writeFile(join(folder, 'there.yaml'), `${place}${more}${text}`);
     },
     [Symbol.asyncDispose]: async (): Promise<void> => {
@@ -59,7 +64,7 @@ async function takeSnapshot(
   rds: RdsNetwork['rds'],
   { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readPendingCopy>>>['reference'],
 ): Promise<void> {
-  rds.world.course = () => always('available', 100);
+  rds.world.course = () => holdStatus('available', 100);
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   await (kind === 'cluster'
     ? rds.call('CreateDBClusterSnapshot', { DBClusterSnapshotIdentifier: id, DBClusterIdentifier: source, Tags })

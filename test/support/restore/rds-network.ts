@@ -6,11 +6,11 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { always, type Handlers } from '../../fakes/snapshots/world.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import { type Handlers, holdStatus } from '../../fakes/snapshots/world.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
-import { newKeys, toyRun, toySteps } from '../sets/toy-sets.ts';
-import { snapshotCaptures } from '../snapshots/sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
+import { createSnapshotCaptures } from '../snapshots/sets.ts';
 
 const NODES = { sync: ['mediator', 'sequencer'], bank: ['app', 'participant'] } as const;
 export type RdsNode = keyof typeof NODES;
@@ -31,26 +31,26 @@ export interface RdsNetwork extends AsyncDisposable {
  * `url`: each component's database on a real server, which stands for every instance that RDS makes of it. Absent: nobody
  * can read positions.
  */
-export async function rdsNetwork(url?: (component: string) => string): Promise<RdsNetwork> {
+export async function startRdsNetwork(url?: (component: string) => string): Promise<RdsNetwork> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-points-'));
   const clock = { now: Date.now() };
   const born = clock.now;
-  const rds = fakeRds({ now: () => new Date(clock.now), ...(url && { calls: answering(url) }) });
+  const rds = createFakeRds({ now: () => new Date(clock.now), ...(url && { calls: createEndpointHandlers(url) }) });
   clock.now -= 48 * 3_600_000;
   for (const component of ['app', 'participant', 'mediator']) rds.addInstance(`db-${component}`);
   rds.addCluster('db-sequencer');
   clock.now = born;
   const server = await rds.serve();
-  const keys = newKeys();
+  const keys = generateKeys();
   const vault = createFolderVault(join(folder, 'vault'));
   await claimVaultFormat(vault, NetworkName.parse('acme'));
-  const source = (component: string): string => {
+  const renderSource = (component: string): string => {
     const place = component === 'sequencer' ? 'rdsCluster: db-sequencer' : `rds: db-${component}`;
     return `${component}: { ${place}${url === undefined ? '' : `, positions: { url: { env: ${component.toUpperCase()} } }`} }`;
   };
   const nodes = Object.entries(NODES).map(
     ([name, components]) =>
-      `  - { name: ${name}, protocol: canton, components: { ${components.map(source).join(', ')} } }\n`,
+      `  - { name: ${name}, protocol: canton, components: { ${components.map(renderSource).join(', ')} } }\n`,
   );
   await writeFile(join(folder, 'public-key.pem'), keys.publicKey);
   await writeFile(join(folder, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
@@ -75,9 +75,9 @@ export async function rdsNetwork(url?: (component: string) => string): Promise<R
       const now = () => new Date(at);
       const components = NODES[node].map((each) => ({ component: ComponentName.parse(each), role: each }));
       const about = { network: NetworkName.parse('acme'), node: NodeName.parse(node), protocol: 'canton', components };
-      const run = toyRun(now().toISOString().replace(/\.\d+/, ''), about);
-      const steps = toySteps({ vault, keys, protocol: canton, now }, run);
-      Object.assign(steps.ports, { captures: snapshotCaptures(vault, { sequencer: 'cluster' }, now) });
+      const run = buildToyRun(now().toISOString().replace(/\.\d+/, ''), about);
+      const steps = createToySteps({ vault, keys, protocol: canton, now }, run);
+      Object.assign(steps.ports, { captures: createSnapshotCaptures(vault, { sequencer: 'cluster' }, now) });
       await steps.claim();
       await steps.capture();
       await steps.seal();
@@ -92,24 +92,24 @@ export async function rdsNetwork(url?: (component: string) => string): Promise<R
 }
 
 /** Databases that answer at once, at the address of the server that stands for them. */
-function answering(url: (component: string) => string): Handlers {
-  const addressOf = (id: string): { readonly Address: string; readonly Port: number } => {
+function createEndpointHandlers(url: (component: string) => string): Handlers {
+  const getEndpoint = (id: string): { readonly Address: string; readonly Port: number } => {
     const { hostname, port } = new URL(url(id.split('-')[1] ?? ''));
     return { Address: hostname, Port: Number(port) };
   };
   return {
     DescribeDBInstances: (params, world) => {
       for (const [id, instance] of world.instances) {
-        Object.assign(instance.shape, { Endpoint: addressOf(id) });
-        instance.course = always('available');
+        Object.assign(instance.shape, { Endpoint: getEndpoint(id) });
+        instance.course = holdStatus('available');
       }
       return databaseCalls['DescribeDBInstances']?.(params, world) ?? {};
     },
     DescribeDBClusters: (params, world) => {
       for (const [id, cluster] of world.clusters) {
-        const { Address: Endpoint, Port } = addressOf(id);
+        const { Address: Endpoint, Port } = getEndpoint(id);
         Object.assign(cluster.shape, { Endpoint, Port });
-        cluster.course = always('available');
+        cluster.course = holdStatus('available');
       }
       return databaseCalls['DescribeDBClusters']?.(params, world) ?? {};
     },

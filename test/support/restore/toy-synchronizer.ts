@@ -1,6 +1,6 @@
 import type pg from 'pg';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { connectTo } from '../sets/demo-network.ts';
+import { connectPostgres } from '../sets/demo-network.ts';
 
 const SCOPE = `toy::1220${'ab'.repeat(32)}::34-0`;
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
@@ -13,19 +13,19 @@ export const SCHEMA: Readonly<Record<ToyRole, string>> = {
     CREATE TABLE store_last_ingested_offsets (store_id int, migration_id bigint, last_ingested_offset text);
     INSERT INTO store_last_ingested_offsets VALUES (1, 0, lpad(to_hex(1), 18, '0'));`,
   participant: `
-    ${member('PAR')}
+    ${buildMemberSchema('PAR')}
     CREATE TABLE ledger (id bigint PRIMARY KEY, ts bigint NOT NULL);
     CREATE TABLE lapi_parameters (ledger_end bigint, participant_id text);
     INSERT INTO lapi_parameters VALUES (1, 'par::1220${'ab'.repeat(32)}');
     CREATE TABLE lapi_ledger_end_synchronizer_index (synchronizer_id int, record_time bigint);
     INSERT INTO lapi_ledger_end_synchronizer_index VALUES (3, 1);`,
   mediator: `
-    ${member('MED')}
+    ${buildMemberSchema('MED')}
     CREATE TABLE mediator_synchronizer_configuration (physical_synchronizer_id text);
     INSERT INTO mediator_synchronizer_configuration VALUES ('${SCOPE}');
     CREATE TABLE med_response_aggregations (request_id bigint);`,
   sequencer: `
-    ${node('SEQ')}
+    ${buildNodeSchema('SEQ')}
     CREATE TABLE events (ts bigint PRIMARY KEY);
     CREATE TABLE sequencer_synchronizer_configuration (physical_synchronizer_id text);
     INSERT INTO sequencer_synchronizer_configuration VALUES ('${SCOPE}');
@@ -33,13 +33,13 @@ export const SCHEMA: Readonly<Record<ToyRole, string>> = {
     CREATE TABLE seq_block_height (height bigint, latest_event_ts bigint);`,
 };
 
-function node(kind: string): string {
+function buildNodeSchema(kind: string): string {
   return `CREATE TABLE common_node_id (identifier text, namespace text);
     INSERT INTO common_node_id VALUES ('${kind.toLowerCase()}', '1220${'ab'.repeat(32)}');`;
 }
 
-function member(kind: string): string {
-  return `${node(kind)}
+function buildMemberSchema(kind: string): string {
+  return `${buildNodeSchema(kind)}
     CREATE TABLE common_static_strings (id int, string text, source int);
     INSERT INTO common_static_strings VALUES (1, '${SCOPE}', 3);
     CREATE TABLE common_sequenced_events (physical_synchronizer_idx int, ts bigint);`;
@@ -66,7 +66,7 @@ export interface ToySynchronizer {
   end(): Promise<void>;
 }
 
-export async function toySynchronizer(settings: Readonly<Record<string, string>> = {}): Promise<ToySynchronizer> {
+export async function startToySynchronizer(settings: Readonly<Record<string, string>> = {}): Promise<ToySynchronizer> {
   const servers = new Map<ToyRole, ThrowawayPostgres>();
   const clients = new Map<ToyRole, pg.Client>();
   const moved = new Map<ToyRole, string>();
@@ -76,8 +76,8 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
     return found;
   };
   const url = (role: ToyRole): string => moved.get(role) ?? server(role).url(role);
-  const ask = async (role: ToyRole, text: string, values: unknown[] = []): Promise<Record<string, string>[]> => {
-    const client = clients.get(role) ?? (await connectTo(url(role)));
+  const query = async (role: ToyRole, text: string, values: unknown[] = []): Promise<Record<string, string>[]> => {
+    const client = clients.get(role) ?? (await connectPostgres(url(role)));
     clients.set(role, client);
     return (await client.query(text, values)).rows;
   };
@@ -86,8 +86,8 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
     clients.clear();
     for (const client of open) await client.end();
   };
-  const admin = async (role: ToyRole, text: string) => {
-    const client = await connectTo(server(role).url('postgres'));
+  const runAdminSql = async (role: ToyRole, text: string) => {
+    const client = await connectPostgres(server(role).url('postgres'));
     await client.query(text);
     await client.end();
   };
@@ -99,13 +99,13 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
   let ingested = 0;
   let work = Promise.resolve();
   const loop = async () => {
-    for (; isOn; ingested += 1) await oneStep(ask);
+    for (; isOn; ingested += 1) await processEvent(query);
   };
   try {
     for (const role of ROLES) {
       servers.set(role, await startThrowawayPostgres({ settings }));
-      await admin(role, `CREATE DATABASE ${role}`);
-      await ask(role, SCHEMA[role]);
+      await runAdminSql(role, `CREATE DATABASE ${role}`);
+      await query(role, SCHEMA[role]);
     }
   } catch (error) {
     await end();
@@ -138,16 +138,17 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
       const before = ingested;
       while (ingested < before + 2) await Promise.race([new Promise((resolve) => setTimeout(resolve, 5)), work]);
     },
-    lose: (role) => admin(role, `DROP DATABASE ${role} WITH (FORCE)`),
+    lose: (role) => runAdminSql(role, `DROP DATABASE ${role} WITH (FORCE)`),
     forks: async () => {
-      const known = async (role: ToyRole, text: string) => new Set((await ask(role, text)).map((row) => row['event']));
-      const sequenced = await known('sequencer', 'SELECT ts::text AS event FROM events');
+      const readEvents = async (role: ToyRole, text: string) =>
+        new Set((await query(role, text)).map((row) => row['event']));
+      const sequenced = await readEvents('sequencer', 'SELECT ts::text AS event FROM events');
       const received = 'SELECT ts::text AS event FROM common_sequenced_events';
-      const ledger = await known('participant', `SELECT id || '/' || ts AS event FROM ledger`);
+      const ledger = await readEvents('participant', `SELECT id || '/' || ts AS event FROM ledger`);
       const ahead: Record<string, [Set<string | undefined>, Set<string | undefined>]> = {
-        participant: [await known('participant', received), sequenced],
-        mediator: [await known('mediator', received), sequenced],
-        app: [await known('app', `SELECT id || '/' || ts AS event FROM events`), ledger],
+        participant: [await readEvents('participant', received), sequenced],
+        mediator: [await readEvents('mediator', received), sequenced],
+        app: [await readEvents('app', `SELECT id || '/' || ts AS event FROM events`), ledger],
       };
       await disconnect();
       return Object.entries(ahead).flatMap(([role, [events, source]]) =>
@@ -158,33 +159,35 @@ export async function toySynchronizer(settings: Readonly<Record<string, string>>
   };
 }
 
-type Ask = (role: ToyRole, text: string, values?: unknown[]) => Promise<Record<string, string>[]>;
+type Query = (role: ToyRole, text: string, values?: unknown[]) => Promise<Record<string, string>[]>;
 
 /** One event: the sequencer orders it, its members receive it, the participant puts it on its ledger, the app reads it. */
-async function oneStep(ask: Ask): Promise<void> {
+async function processEvent(query: Query): Promise<void> {
   const now = String(BigInt(Date.now()) * 1000n);
-  await ask(
+  await query(
     'sequencer',
     `WITH event AS (INSERT INTO events SELECT greatest($1::bigint, coalesce(max(ts), 0) + 1) FROM events RETURNING ts),
        mark AS (INSERT INTO sequencer_watermarks SELECT ts, true FROM event)
      INSERT INTO seq_block_height SELECT (SELECT count(*) FROM events) + 1, ts FROM event`,
     [now],
   );
-  await ask('sequencer', 'DELETE FROM sequencer_watermarks WHERE watermark_ts < (SELECT max(ts) FROM events)');
+  await query('sequencer', 'DELETE FROM sequencer_watermarks WHERE watermark_ts < (SELECT max(ts) FROM events)');
   for (const role of ['mediator', 'participant'] as const) {
-    const [last] = await ask(role, 'SELECT coalesce(max(ts), 0)::text AS ts FROM common_sequenced_events');
-    for (const { ts } of await ask('sequencer', 'SELECT ts::text FROM events WHERE ts > $1 ORDER BY ts', [
+    const [last] = await query(role, 'SELECT coalesce(max(ts), 0)::text AS ts FROM common_sequenced_events');
+    for (const { ts } of await query('sequencer', 'SELECT ts::text FROM events WHERE ts > $1 ORDER BY ts', [
       last?.['ts'],
     ])) {
-      await ask(role, 'INSERT INTO common_sequenced_events VALUES (1, $1)', [ts]);
-      if (role === 'participant') await toLedger(ask, ts);
+      await query(role, 'INSERT INTO common_sequenced_events VALUES (1, $1)', [ts]);
+      if (role === 'participant') await appendLedgerEvent(query, ts);
     }
   }
-  const [read] = await ask('app', 'SELECT coalesce(max(id), 1)::text AS id FROM events');
-  for (const { id, ts } of await ask('participant', 'SELECT id::text, ts::text FROM ledger WHERE id > $1 ORDER BY id', [
-    read?.['id'],
-  ])) {
-    await ask(
+  const [read] = await query('app', 'SELECT coalesce(max(id), 1)::text AS id FROM events');
+  for (const { id, ts } of await query(
+    'participant',
+    'SELECT id::text, ts::text FROM ledger WHERE id > $1 ORDER BY id',
+    [read?.['id']],
+  )) {
+    await query(
       'app',
       `WITH event AS (INSERT INTO events VALUES ($1, $2))
        UPDATE store_last_ingested_offsets SET last_ingested_offset = lpad(to_hex($1::bigint), 18, '0')`,
@@ -193,8 +196,8 @@ async function oneStep(ask: Ask): Promise<void> {
   }
 }
 
-const toLedger = (ask: Ask, ts: string | undefined) =>
-  ask(
+const appendLedgerEvent = (query: Query, ts: string | undefined) =>
+  query(
     'participant',
     `WITH event AS (INSERT INTO ledger SELECT ledger_end + 1, $1 FROM lapi_parameters),
        time AS (UPDATE lapi_ledger_end_synchronizer_index SET record_time = $1)

@@ -16,12 +16,12 @@ import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
-import { connectTo, type DemoNetwork, demoNetwork } from '../sets/demo-network.ts';
-import { backupInProcess } from '../sets/splice-backups.ts';
-import { type Keys, newKeys } from '../sets/toy-sets.ts';
+import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
+import { runBackupInProcess } from '../sets/splice-backups.ts';
+import { generateKeys, type Keys } from '../sets/toy-sets.ts';
 
 /** One set of a toy validator, in a folder, and databases to restore it over. */
-export interface RestoreWorld {
+export interface RestoreFixture {
   readonly folder: string;
   readonly network: DemoNetwork;
   readonly vault: Vault;
@@ -36,11 +36,11 @@ export interface RestoreWorld {
   stop(): Promise<void>;
 }
 
-export async function restoreWorld(): Promise<RestoreWorld> {
+export async function startRestoreFixture(): Promise<RestoreFixture> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-  const network = await demoNetwork();
+  const network = await startPostgresDemoNetwork();
   const vault = createFolderVault(join(folder, 'vault'));
-  const keys = newKeys();
+  const keys = generateKeys();
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(folder, 'public-key.pem'), keys.publicKey);
   await writeFile(join(folder, 'identity.txt'), identity);
@@ -56,9 +56,9 @@ export async function restoreWorld(): Promise<RestoreWorld> {
     keys,
     encryption: createAgeEncryption([recipient]),
   };
-  const backup = async (slot: string) => void (await backupInProcess(world, slot));
+  const backup = async (slot: string) => void (await runBackupInProcess(world, slot));
   await backup('first');
-  const admin = await connectTo(network.server.url('postgres'));
+  const admin = await connectPostgres(network.server.url('postgres'));
   return {
     folder,
     network,

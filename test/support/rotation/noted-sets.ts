@@ -1,19 +1,19 @@
 import type { NodeName } from '../../../src/core/names.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { newKeys, toyRun, toySteps } from '../sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
 /** Seals a set whose receipts have these notes. */
-export async function sealNoted(
+export async function sealSetWithNotes(
   vault: Vault,
   node: string,
   slot: string,
   notes: Record<string, string>,
 ): Promise<void> {
-  const steps = toySteps({ vault, keys: newKeys() }, toyRun(slot, { node: node as NodeName }));
+  const steps = createToySteps({ vault, keys: generateKeys() }, buildToyRun(slot, { node: node as NodeName }));
   const { finish } = steps.ports.captures;
-  const noted = async (handle: string) => Captured.parse({ ...(await finish(handle)), notes });
-  Object.assign(steps.ports.captures, { finish: noted });
+  const finishWithNotes = async (handle: string) => Captured.parse({ ...(await finish(handle)), notes });
+  Object.assign(steps.ports.captures, { finish: finishWithNotes });
   await steps.claim();
   await steps.capture();
   await steps.seal();

@@ -5,13 +5,15 @@ import { canton } from '../../../src/protocols/canton/canton.ts';
 const INTEGERS = /^(?:id|ts|request_id|migration_id|height|ledger_end|block_number|.*_ts|.*_idx)$/;
 
 /** What `pg_dump` would write for a Canton database that answers with these facts. */
-export function plainDump(facts: Facts): string {
+export function renderPlainDump(facts: Facts): string {
   const tables = Map.groupBy(canton.positions.queries, ({ table }) => table);
   const dumped = [...tables].flatMap(([table, queries]) => {
     const answers = queries.map(({ as, table: name }) => facts[as ?? name]?.[0]);
     if (answers[0] === undefined) return [];
     const columns = [...new Set(queries.flatMap(({ columns: asked, max }) => [...asked, ...(max ? [max] : [])]))];
-    return [{ table, columns, rows: joined(answers.map((answer) => (answer?.status === 'rows' ? answer.rows : []))) }];
+    return [
+      { table, columns, rows: mergeRows(answers.map((answer) => (answer?.status === 'rows' ? answer.rows : []))) },
+    ];
   });
   return [
     '--',
@@ -45,7 +47,7 @@ export function plainDump(facts: Facts): string {
 }
 
 /** Two questions to one table ask for different columns of the same rows. */
-const joined = (answers: readonly (readonly FactRow[])[]): FactRow[] =>
+const mergeRows = (answers: readonly (readonly FactRow[])[]): FactRow[] =>
   Array.from({ length: Math.max(...answers.map(({ length }) => length)) }, (_, at) =>
     Object.assign({}, ...answers.map((rows) => rows[at])),
   );

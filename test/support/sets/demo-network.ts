@@ -14,7 +14,7 @@ export interface DemoNetwork extends Network {
 }
 
 /** A toy validator at work on a PostgreSQL of its own. */
-export async function demoNetwork(options: Partial<NetworkOptions> = {}): Promise<DemoNetwork> {
+export async function startPostgresDemoNetwork(options: Partial<NetworkOptions> = {}): Promise<DemoNetwork> {
   const engine = await startPostgresEngine();
   const { server } = engine;
   const network = await startDemoNetwork({
@@ -31,7 +31,7 @@ export async function demoNetwork(options: Partial<NetworkOptions> = {}): Promis
   });
 }
 
-export async function connectTo(connectionString: string): Promise<pg.Client> {
+export async function connectPostgres(connectionString: string): Promise<pg.Client> {
   const client = new pg.Client({ connectionString });
   // A connection that ends between two queries is told of by the next query.
   client.on('error', () => {});

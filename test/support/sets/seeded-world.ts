@@ -7,10 +7,10 @@ import { AFTER_TAG, TAG } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Called, type Fault, fakeRds } from '../../fakes/snapshots/rds.ts';
+import { createFakeRds, type Fault, type LoggedCall } from '../../fakes/snapshots/rds.ts';
 import { AnswerLost, type Call, type Params, Refusal } from '../../fakes/snapshots/wire.ts';
-import { always, availableAfter, type Course, until } from '../../fakes/snapshots/world.ts';
-import type { Numbers } from '../numbers.ts';
+import { becomeAvailableAfter, holdStatus, holdStatusThen, type Lifecycle } from '../../fakes/snapshots/world.ts';
+import type { SeededRandom } from '../numbers.ts';
 import { type Keys, toyProtocol } from './toy-sets.ts';
 
 /** Two side by side, then the ledger, then what follows it. */
@@ -54,17 +54,18 @@ interface Invocation {
 }
 
 /** A node whose databases lie in an RDS that fails as the numbers say, and steps that are killed between any two effects. */
-export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
+export function createSeededFixture(random: SeededRandom, keys: Keys, node: NodeName) {
   const vault = new MemoryVault();
   const now = () => new Date();
-  const rds = fakeRds({ now });
+  const rds = createFakeRds({ now });
   const invocations = new AsyncLocalStorage<Invocation>();
   const state = { faults: true, throttled: random.one([0, 0, 0.05, 0.3]), lost: random.one([0, 0.05, 0.2]) };
   const broken: string[] = [];
-  for (const each of COMPONENTS) rds.addInstance(each, {}, random.chance(0.2) ? busyFor(random) : always('available'));
-  rds.world.course = () => (state.faults ? courseOf(random) : availableAfter(60));
+  for (const each of COMPONENTS)
+    rds.addInstance(each, {}, random.chance(0.2) ? pickBusyLifecycle(random) : holdStatus('available'));
+  rds.world.course = () => (state.faults ? pickSnapshotLifecycle(random) : becomeAvailableAfter(60));
 
-  const effect = async <T>(act: () => Promise<T>): Promise<T> => {
+  const runEffect = async <T>(act: () => Promise<T>): Promise<T> => {
     const invocation = invocations.getStore();
     if (invocation === undefined) return act();
     if (invocation.left <= 0) throw new Killed(invocation.error);
@@ -73,13 +74,13 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
     if (invocation.after) await act();
     throw new Killed(invocation.error);
   };
-  rds.onCall((called) => faultOf(called, state, random));
-  const watched = watchedCall(rds, invocations, broken);
-  const client = directClient((action, params) => effect(() => watched(action, params)));
+  rds.onCall((called) => pickFault(called, state, random));
+  const watched = withOrderCheck(rds, invocations, broken);
+  const client = createDirectClient((action, params) => runEffect(() => watched(action, params)));
   const mortal: Vault = {
     url: vault.url,
-    putOnce: (key, body) => effect(() => vault.putOnce(key, body)),
-    writeOnce: (...args) => effect(() => vault.writeOnce(...args)),
+    putOnce: (key, body) => runEffect(() => vault.putOnce(key, body)),
+    writeOnce: (...args) => runEffect(() => vault.writeOnce(...args)),
     get: (...args) => vault.get(...args),
     read: (...args) => vault.read(...args),
     stat: (key) => vault.stat(key),
@@ -89,9 +90,15 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
   const reach = { rds: client, vault: mortal, clock };
   const captures = createDeployedCaptures({
     ends: { rds: createRdsTracker(reach) },
-    sourceOf: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
+    findSource: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
   });
-  const ports = { vault: mortal, clock, signer: keys.signer, holderGone: () => false, lookupProtocol: () => protocol };
+  const ports = {
+    vault: mortal,
+    clock,
+    signer: keys.signer,
+    isHolderGone: () => false,
+    lookupProtocol: () => protocol,
+  };
 
   /** A call of a step, which may be killed. */
   const invoke = <T>(run: () => Promise<T>): Promise<T> => {
@@ -116,10 +123,10 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
   return { vault, rds, node, broken, invoke, deleteOne, heal, ports: { ...ports, captures } };
 }
 
-export type SeededWorld = ReturnType<typeof seededWorld>;
+export type SeededFixture = ReturnType<typeof createSeededFixture>;
 
 /** The SDK's client without what it does on the wire, which would be most of the time; `test/aws` has it whole. */
-const directClient = (call: Call): RDSClient =>
+const createDirectClient = (call: Call): RDSClient =>
   ({
     send: async ({ constructor, input }: { constructor: { name: string }; input: Params }) => {
       try {
@@ -134,12 +141,12 @@ const directClient = (call: Call): RDSClient =>
   }) as unknown as RDSClient;
 
 /** The law, held to at every call that takes effect: who is created has seen its predecessors available, in its own call. */
-function watchedCall(
-  rds: ReturnType<typeof fakeRds>,
+function withOrderCheck(
+  rds: ReturnType<typeof createFakeRds>,
   invocations: AsyncLocalStorage<Invocation>,
   broken: string[],
 ): typeof rds.call {
-  const idOf = (tags: Readonly<Record<string, string>>, component: string) =>
+  const findSnapshotId = (tags: Readonly<Record<string, string>>, component: string) =>
     [...rds.world.snapshots.values()].find(({ shape }) => {
       const own = new Map((shape.TagList ?? []).map(({ Key, Value }) => [Key, Value]));
       const same = [TAG.node, TAG.slot, TAG.fence].every((tag) => own.get(tag) === tags[tag]);
@@ -152,7 +159,7 @@ function watchedCall(
       const tags = Object.fromEntries(given.map(({ Key, Value }) => [Key, Value]));
       const component = tags[TAG.component] ?? '';
       for (const before of BEFORE[component] ?? []) {
-        const id = idOf(tags, before);
+        const id = findSnapshotId(tags, before);
         // Deleted between the look and the call: then it was seen all the same.
         if (tags[`${AFTER_TAG}${before}`] === undefined) broken.push(`${component} does not cite ${before}`);
         if (id === undefined ? seen.size === 0 : !seen.has(id)) broken.push(`${component} before ${before} was seen`);
@@ -166,22 +173,26 @@ function watchedCall(
   };
 }
 
-function courseOf(random: Numbers): Course {
+function pickSnapshotLifecycle(random: SeededRandom): Lifecycle {
   const seconds = random.one([1, 30, 30, 120, 120, 900, 5000]) * (0.5 + random.next());
   const then = random.below(20);
-  if (then === 0) return until(seconds, 'creating', always('failed'));
-  if (then === 1) return always('creating', random.below(100));
-  if (then === 2) return until(seconds, 'creating', always('defragmenting'));
-  return availableAfter(seconds);
+  if (then === 0) return holdStatusThen(seconds, 'creating', holdStatus('failed'));
+  if (then === 1) return holdStatus('creating', random.below(100));
+  if (then === 2) return holdStatusThen(seconds, 'creating', holdStatus('defragmenting'));
+  return becomeAvailableAfter(seconds);
 }
 
-const busyFor = (random: Numbers): Course =>
-  until(random.one([60, 900, 7200]), random.one(['backing-up', 'modifying', 'rebooting']), always('available'));
+const pickBusyLifecycle = (random: SeededRandom): Lifecycle =>
+  holdStatusThen(
+    random.one([60, 900, 7200]),
+    random.one(['backing-up', 'modifying', 'rebooting']),
+    holdStatus('available'),
+  );
 
-function faultOf(
-  { action }: Called,
+function pickFault(
+  { action }: LoggedCall,
   { faults, throttled, lost }: { readonly faults: boolean; readonly throttled: number; readonly lost: number },
-  random: Numbers,
+  random: SeededRandom,
 ): Fault | undefined {
   if (!faults) return undefined;
   if (random.chance(throttled)) return { code: 'Throttling' };

@@ -11,10 +11,10 @@ import { buildRun, type PreparedNode, prepareNode } from '../../../src/features/
 import { createHolderId, isHolderDead } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { emitted } from '../workflows.ts';
+import { loadBuiltWorkflow } from '../workflows.ts';
 import type { Keys } from './toy-sets.ts';
 
-export interface BackupWorld {
+export interface BackupFixture {
   /** The text of a ledgerhold.yaml; what it says of vault, keys and encryption is not used. */
   readonly yaml: string;
   /** What `{ env: NAME }` in it finds. */
@@ -30,10 +30,10 @@ export interface BackupWorld {
 
 const clock = { now: () => new Date() };
 
-export async function loadedFrom({
+export async function loadFirstNode({
   yaml,
   env,
-}: Pick<BackupWorld, 'yaml' | 'env'>): Promise<{ loaded: LoadedConfig; prepared: PreparedNode }> {
+}: Pick<BackupFixture, 'yaml' | 'env'>): Promise<{ loaded: LoadedConfig; prepared: PreparedNode }> {
   const secrets = { env, readFile: async () => '', secretsManager: async () => '' };
   const config = parseConfig('test.yaml', yaml);
   const loaded: LoadedConfig = {
@@ -49,8 +49,8 @@ export async function loadedFrom({
 }
 
 /** How each component is captured, as the CLI makes it. */
-export async function capturesFrom(world: BackupWorld) {
-  const { loaded, prepared: real } = await loadedFrom(world);
+export async function createFixtureCaptures(world: BackupFixture) {
+  const { loaded, prepared: real } = await loadFirstNode(world);
   const prepared = { ...real, protocol: world.protocol ?? real.protocol };
   const captureOf = createNodeCaptures(loaded, prepared, {
     vault: world.vault,
@@ -70,16 +70,16 @@ export async function capturesFrom(world: BackupWorld) {
 }
 
 /** One run of the real workflow in this process. */
-export async function backupInProcess(world: BackupWorld, slot: string): Promise<BackupState> {
-  const { loaded, prepared, captures } = await capturesFrom(world);
+export async function runBackupInProcess(world: BackupFixture, slot: string): Promise<BackupState> {
+  const { loaded, prepared, captures } = await createFixtureCaptures(world);
   const ports = {
     vault: world.vault,
     signer: world.keys.signer,
     clock,
-    holderGone: isHolderDead,
+    isHolderGone: isHolderDead,
     lookupProtocol: (name: string) => world.protocol ?? getProtocol(name),
     captures: createLocalCaptures(captures, () => {}),
   };
   const run = buildRun(loaded, prepared, Slot.parse(slot), 'manual');
-  return createBackupRuntime(emitted('backup'), ports).backup(run, { executionId: createHolderId() });
+  return createBackupRuntime(loadBuiltWorkflow('backup'), ports).backup(run, { executionId: createHolderId() });
 }

@@ -1,9 +1,9 @@
-import { identitiesDump } from './identities.ts';
+import { buildIdentitiesDump } from './identities.ts';
 
 /** An answer of `domain/identities-dump`, with throw-away keys. `participant`: its id. */
-export function svIdentities(participant = identitiesDump('sv').id) {
-  const node = (prefix: string) => {
-    const dump = identitiesDump('sv');
+export function buildSvIdentities(participant = buildIdentitiesDump('sv').id) {
+  const buildNodeDump = (prefix: string) => {
+    const dump = buildIdentitiesDump('sv');
     return { ...dump, id: dump.id.replace('PAR', prefix), keys: dump.keys.slice(0, 2) };
   };
   return {
@@ -12,9 +12,9 @@ export function svIdentities(participant = identitiesDump('sv').id) {
       dso_party_id: 'DSO::1220ab',
       domain_alias: 'global',
       domain_id: 'global-domain::1220ab',
-      participant: { ...identitiesDump('sv'), id: participant },
-      sequencer: node('SEQ'),
-      mediator: node('MED'),
+      participant: { ...buildIdentitiesDump('sv'), id: participant },
+      sequencer: buildNodeDump('SEQ'),
+      mediator: buildNodeDump('MED'),
     },
   };
 }

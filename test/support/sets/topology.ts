@@ -1,6 +1,6 @@
 import type pg from 'pg';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { connectTo } from './demo-network.ts';
+import { connectPostgres } from './demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
 export type Role = 'app' | 'participant' | 'mediator' | 'sequencer' | 'cantonbft';
@@ -26,18 +26,18 @@ export interface Topology {
   stop(): Promise<void>;
 }
 
-const scopeOf = ({ synchronizer = 'first' }: TopologyPart) => `${synchronizer}::${NAMESPACE}::35-0`;
+const formatScope = ({ synchronizer = 'first' }: TopologyPart) => `${synchronizer}::${NAMESPACE}::35-0`;
 
-function tablesOf(part: TopologyPart): string {
+function buildSchemaSql(part: TopologyPart): string {
   const { name, role, from = 1 } = part;
   const node = `CREATE TABLE common_node_id (identifier text, namespace text);
     INSERT INTO common_node_id VALUES ('${name}', '${NAMESPACE}');`;
   const member = `${node}
     CREATE TABLE common_static_strings (id int, string text, source int);
-    INSERT INTO common_static_strings VALUES (1, '${scopeOf(part)}', 3);
+    INSERT INTO common_static_strings VALUES (1, '${formatScope(part)}', 3);
     CREATE TABLE common_sequenced_events (physical_synchronizer_idx int, ts bigint);`;
   const configuration = `CREATE TABLE ${role}_synchronizer_configuration (physical_synchronizer_id text);
-    INSERT INTO ${role}_synchronizer_configuration VALUES ('${scopeOf(part)}');`;
+    INSERT INTO ${role}_synchronizer_configuration VALUES ('${formatScope(part)}');`;
   switch (role) {
     case 'app':
       return `CREATE TABLE store_last_ingested_offsets (migration_id bigint, last_ingested_offset text);
@@ -57,7 +57,7 @@ function tablesOf(part: TopologyPart): string {
   }
 }
 
-export async function topology(parts: readonly TopologyPart[]): Promise<Topology> {
+export async function startTopology(parts: readonly TopologyPart[]): Promise<Topology> {
   const server = await startThrowawayPostgres();
   const clients = new Map<string, pg.Client>();
   const stop = async () => {
@@ -65,21 +65,21 @@ export async function topology(parts: readonly TopologyPart[]): Promise<Topology
     await server.stop();
   };
   try {
-    for (const part of parts) clients.set(part.name, await databaseFor(part, server));
+    for (const part of parts) clients.set(part.name, await createPartDatabase(part, server));
   } catch (error) {
     await stop();
     throw error;
   }
-  const variable = (name: string) => name.replaceAll('-', '_').toUpperCase();
+  const toEnvName = (name: string) => name.replaceAll('-', '_').toUpperCase();
   let height = 0;
   return {
-    env: Object.fromEntries(parts.map(({ name }) => [variable(name), server.url(name)])),
+    env: Object.fromEntries(parts.map(({ name }) => [toEnvName(name), server.url(name)])),
     components: (names) =>
       parts
         .filter(({ name }) => names?.includes(name) ?? true)
         .map(({ name, role, reads }) => {
           const source = reads === undefined ? '' : `reads: ${reads}, `;
-          return `${name}: { role: ${role}, ${source}postgres: { url: { env: ${variable(name)} } } }`;
+          return `${name}: { role: ${role}, ${source}postgres: { url: { env: ${toEnvName(name)} } } }`;
         })
         .join(', '),
     event: async () => {
@@ -87,7 +87,7 @@ export async function topology(parts: readonly TopologyPart[]): Promise<Topology
       const at = BigInt(Date.now()) * 1000n;
       for (const role of ['sequencer', 'cantonbft', 'mediator', 'participant', 'app'] as const) {
         for (const part of parts.filter((each) => each.role === role)) {
-          const source = await offsetOf(role === 'app' ? clients.get(part.reads ?? '') : undefined);
+          const source = await readLedgerEnd(role === 'app' ? clients.get(part.reads ?? '') : undefined);
           await clients.get(part.name)?.query(EVENT[role](String(at), height, source));
         }
       }
@@ -96,16 +96,16 @@ export async function topology(parts: readonly TopologyPart[]): Promise<Topology
   };
 }
 
-async function databaseFor(part: TopologyPart, server: ThrowawayPostgres): Promise<pg.Client> {
-  const admin = await connectTo(server.url('postgres'));
+async function createPartDatabase(part: TopologyPart, server: ThrowawayPostgres): Promise<pg.Client> {
+  const admin = await connectPostgres(server.url('postgres'));
   await admin.query(`CREATE DATABASE "${part.name}"`);
   await admin.end();
-  const client = await connectTo(server.url(part.name));
-  await client.query(tablesOf(part));
+  const client = await connectPostgres(server.url(part.name));
+  await client.query(buildSchemaSql(part));
   return client;
 }
 
-async function offsetOf(participant: pg.Client | undefined): Promise<string> {
+async function readLedgerEnd(participant: pg.Client | undefined): Promise<string> {
   const answer = await participant?.query('SELECT ledger_end::text AS offset FROM lapi_parameters');
   return answer?.rows[0]?.offset ?? '1';
 }

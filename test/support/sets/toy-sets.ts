@@ -48,7 +48,7 @@ export interface Keys {
   readonly privateKey: string;
 }
 
-export function newKeys(): Keys {
+export function generateKeys(): Keys {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
   const fingerprint = computeKeyFingerprint(pem);
@@ -63,7 +63,7 @@ export function newKeys(): Keys {
   };
 }
 
-export const reading = (role: string, counter: string, value: number): Reading => ({
+export const buildReading = (role: string, counter: string, value: number): Reading => ({
   status: 'known',
   role,
   identity: null,
@@ -78,7 +78,11 @@ export const WITH_IDENTITIES = {
 };
 
 /** Captures that store a few bytes and attest the given readings, by component. */
-export function toyCaptures(vault: Vault, readings: Readonly<Record<string, Reading>>, now: () => Date): Captures {
+export function createToyCaptures(
+  vault: Vault,
+  readings: Readonly<Record<string, Reading>>,
+  now: () => Date,
+): Captures {
   return {
     source: ({ component }) => ({ kind: 'toy', at: `toy://${component}` }),
     start: async (order: CaptureOrder) => JSON.stringify(order),
@@ -108,7 +112,7 @@ export function toyCaptures(vault: Vault, readings: Readonly<Record<string, Read
   };
 }
 
-export const toyRun = (slot: string, changes: Partial<Run> = {}): Run =>
+export const buildToyRun = (slot: string, changes: Partial<Run> = {}): Run =>
   normalizeRunRequest(
     Run.parse({
       network: 'toy-net',
@@ -127,12 +131,12 @@ export const toyRun = (slot: string, changes: Partial<Run> = {}): Run =>
     }),
   );
 
-export interface ToyWorld {
+export interface ToyFixture {
   readonly vault: Vault;
   readonly keys: Keys;
   readonly protocol?: Protocol;
   readonly now?: () => Date;
-  readonly holderGone?: (holder: string) => boolean;
+  readonly isHolderGone?: (holder: string) => boolean;
 }
 
 /** With these a toy gives its identities out. */
@@ -141,20 +145,20 @@ export const whole: { readonly identities: Reading } = {
 };
 
 export const healthy: Readonly<Record<'app' | 'ledger', Reading>> = {
-  app: reading('app', 'seen', 5),
-  ledger: reading('ledger', 'end', 7),
+  app: buildReading('app', 'seen', 5),
+  ledger: buildReading('ledger', 'end', 7),
 };
 
 /** The steps of one run, one after the other, as the workflow takes them. */
-export function toySteps(world: ToyWorld, run: Run, readings: Readonly<Record<string, Reading>> = healthy) {
+export function createToySteps(world: ToyFixture, run: Run, readings: Readonly<Record<string, Reading>> = healthy) {
   const now = world.now ?? (() => new Date('2026-11-01T00:00:00Z'));
   const ports = {
     vault: world.vault,
     clock: { now },
     signer: world.keys.signer,
-    holderGone: world.holderGone ?? (() => false),
+    isHolderGone: world.isHolderGone ?? (() => false),
     lookupProtocol: () => world.protocol ?? toyProtocol,
-    captures: toyCaptures(world.vault, readings, now),
+    captures: createToyCaptures(world.vault, readings, now),
   };
   return {
     ports,
@@ -172,13 +176,13 @@ export function toySteps(world: ToyWorld, run: Run, readings: Readonly<Record<st
 }
 
 /** One whole run. */
-export async function backupToy(
-  world: ToyWorld,
+export async function runToyBackup(
+  world: ToyFixture,
   slot: string,
   changes: Partial<Run> = {},
   readings: Readonly<Record<string, Reading>> = healthy,
 ) {
-  const steps = toySteps(world, toyRun(slot, changes), readings);
+  const steps = createToySteps(world, buildToyRun(slot, changes), readings);
   const claimed = await steps.claim();
   if (claimed.outcome !== 'taken') return claimed;
   await steps.capture(claimed.fence);

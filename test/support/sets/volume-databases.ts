@@ -1,18 +1,18 @@
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { connectTo } from './demo-network.ts';
+import { connectPostgres } from './demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
 const SCOPE = `first::${NAMESPACE}::35-0`;
-const node = (name: string) => `CREATE TABLE common_node_id (identifier text, namespace text);
+const buildNodeSchema = (name: string) => `CREATE TABLE common_node_id (identifier text, namespace text);
   INSERT INTO common_node_id VALUES ('${name}', '${NAMESPACE}');`;
 const TABLES = {
-  participant: `${node('participant')}
+  participant: `${buildNodeSchema('participant')}
     CREATE TABLE common_static_strings (id int, string text, source int);
     INSERT INTO common_static_strings VALUES (1, '${SCOPE}', 3);
     CREATE TABLE common_sequenced_events (physical_synchronizer_idx int, ts bigint);
     CREATE TABLE lapi_parameters (ledger_end bigint, participant_id text);
     INSERT INTO lapi_parameters VALUES (1, 'participant::${NAMESPACE}');`,
-  sequencer: `${node('sequencer')}
+  sequencer: `${buildNodeSchema('sequencer')}
     CREATE TABLE sequencer_synchronizer_configuration (physical_synchronizer_id text);
     INSERT INTO sequencer_synchronizer_configuration VALUES ('${SCOPE}');
     CREATE TABLE sequencer_watermarks (watermark_ts bigint, sequencer_online boolean);
@@ -20,26 +20,26 @@ const TABLES = {
 };
 
 /** Settings of a server whose files are whole at any moment. */
-export const SAFE = { fsync: 'on', full_page_writes: 'on', synchronous_commit: 'on' };
+export const CRASH_SAFE_SETTINGS = { fsync: 'on', full_page_writes: 'on', synchronous_commit: 'on' };
 
 /** A server with the databases of a participant and its sequencer, as they are on a volume. */
-export async function volumeDatabases(): Promise<ThrowawayPostgres> {
-  const server = await startThrowawayPostgres({ settings: SAFE });
+export async function startVolumeDatabases(): Promise<ThrowawayPostgres> {
+  const server = await startThrowawayPostgres({ settings: CRASH_SAFE_SETTINGS });
   for (const [name, tables] of Object.entries(TABLES)) {
-    await asked(server.url('postgres'), `CREATE DATABASE ${name}`);
-    await asked(server.url(name), tables);
+    await queryValue(server.url('postgres'), `CREATE DATABASE ${name}`);
+    await queryValue(server.url(name), tables);
   }
   return server;
 }
 
 /** Lets the sequencer order an event, and the participant take it in. */
-export async function event(server: ThrowawayPostgres, at: number): Promise<void> {
-  await asked(
+export async function appendEvent(server: ThrowawayPostgres, at: number): Promise<void> {
+  await queryValue(
     server.url('sequencer'),
     `INSERT INTO seq_block_height VALUES (${at}, ${at}); DELETE FROM sequencer_watermarks;
     INSERT INTO sequencer_watermarks VALUES (${at}, true)`,
   );
-  await asked(
+  await queryValue(
     server.url('participant'),
     `INSERT INTO common_sequenced_events VALUES (1, ${at});
     UPDATE lapi_parameters SET ledger_end = ledger_end + 1`,
@@ -47,8 +47,8 @@ export async function event(server: ThrowawayPostgres, at: number): Promise<void
 }
 
 /** Runs SQL in a session of its own. Resolves to the `value` of the first row. */
-export async function asked(url: string, sql: string): Promise<string | undefined> {
-  const client = await connectTo(url);
+export async function queryValue(url: string, sql: string): Promise<string | undefined> {
+  const client = await connectPostgres(url);
   try {
     return (await client.query<{ value: string }>(sql)).rows?.[0]?.value;
   } finally {

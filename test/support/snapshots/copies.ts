@@ -15,9 +15,9 @@ import { getSnapshotCopyKey } from '../../../src/vault/layout.ts';
 import { listManifestSeqs, readManifest } from '../../../src/vault/manifests.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { fakeRds } from '../../fakes/snapshots/rds.ts';
-import { newKeys, toyRun, toySteps } from '../sets/toy-sets.ts';
-import { snapshotCaptures } from './sets.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
+import { createSnapshotCaptures } from './sets.ts';
 
 export const FIRST = '111111111111';
 export const SECOND = '222222222222';
@@ -25,14 +25,14 @@ export const KEY = `arn:aws:kms:eu-central-1:${FIRST}:key/11111111-1111-1111-111
 
 const kinds = { app: 'instance', ledger: 'cluster' } as const;
 /** They sign the sets of `seal`. */
-export const keys = newKeys();
+export const keys = generateKeys();
 
 /** Two accounts, each with its vault and its RDS; sets of two snapshots, of an instance and of a cluster. */
-export function twoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
+export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
-  const here = fakeRds({ now });
-  const there = fakeRds({ now, account, region });
+  const here = createFakeRds({ now });
+  const there = createFakeRds({ now, account, region });
   there.world.elsewhere.push(here.world);
   here.addInstance('db-app', { KmsKeyId: KEY });
   here.addCluster('db-ledger', { KmsKeyId: KEY });
@@ -83,21 +83,21 @@ export async function seal(
     vault,
     now,
     kmsKey,
-  }: Pick<ReturnType<typeof twoAccounts>, 'here' | 'vault' | 'now'> & { kmsKey: string | null },
+  }: Pick<ReturnType<typeof createTwoAccounts>, 'here' | 'vault' | 'now'> & { kmsKey: string | null },
 ): Promise<void> {
-  const run = toyRun(slot, { reason: 'manual' });
-  const steps = toySteps({ vault, keys, now }, run);
-  const ports = { ...steps.ports, captures: snapshotCaptures(vault, kinds, now, kmsKey) };
+  const run = buildToyRun(slot, { reason: 'manual' });
+  const steps = createToySteps({ vault, keys, now }, run);
+  const ports = { ...steps.ports, captures: createSnapshotCaptures(vault, kinds, now, kmsKey) };
   const { fence } = await steps.claim();
   for (const ticket of (await planWaves({ run, fence }, ports)).waves.flat()) {
     const { handle } = await startCapture({ ticket, components: run.components }, ports);
     await finishCapture({ ticket, handle }, ports);
   }
   await steps.seal();
-  for (const reference of await referencesOf(vault)) await takeUnlessTaken(here, reference);
+  for (const reference of await listSnapshotReferences(vault)) await ensureSnapshot(here, reference);
 }
 
-async function takeUnlessTaken(here: ReturnType<typeof fakeRds>, { id, kind, source, tags }: SnapshotReference) {
+async function ensureSnapshot(here: ReturnType<typeof createFakeRds>, { id, kind, source, tags }: SnapshotReference) {
   const { world } = here;
   if (world.snapshots.has(id) || world.clusterSnapshots.has(id)) return;
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
@@ -114,11 +114,11 @@ async function takeUnlessTaken(here: ReturnType<typeof fakeRds>, { id, kind, sou
 }
 
 /** All that sets cite, oldest set first. */
-export async function referencesOf(vault: MemoryVault): Promise<SnapshotReference[]> {
-  return (await ordersIn(vault)).map(({ reference }) => reference);
+export async function listSnapshotReferences(vault: MemoryVault): Promise<SnapshotReference[]> {
+  return (await listCopyOrders(vault)).map(({ reference }) => reference);
 }
 
-export async function ordersIn(vault: MemoryVault) {
+export async function listCopyOrders(vault: MemoryVault) {
   const node = NodeName.parse('toy-1');
   const found = [];
   for (const seq of await listManifestSeqs(vault, node)) {
@@ -135,7 +135,10 @@ export async function ordersIn(vault: MemoryVault) {
 }
 
 /** What the second vault says of where copies lie, by component. */
-export async function told(second: MemoryVault, slot: string): Promise<Record<string, SnapshotCopy | undefined>> {
+export async function readCopyRecords(
+  second: MemoryVault,
+  slot: string,
+): Promise<Record<string, SnapshotCopy | undefined>> {
   const read = async (component: string) =>
     (await readDocument(second, getSnapshotCopyKey({ node: 'toy-1', slot, fence: 1 }, component), SnapshotCopy))?.value;
   return { app: await read('app'), ledger: await read('ledger') };

@@ -15,7 +15,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 
 /** An account's RDS, and how to let time go by in it. */
-export interface RdsPlace {
+export interface RdsFixture {
   readonly client: RDSClient;
   readonly vault: Vault;
   readonly now: () => Date;
@@ -23,7 +23,7 @@ export interface RdsPlace {
 }
 
 /** Of a node that is called like its database. */
-const orderFor = (source: string): CaptureOrder => ({
+const buildCaptureOrder = (source: string): CaptureOrder => ({
   network: NetworkName.parse('acme'),
   node: NodeName.parse(source),
   protocol: 'splice',
@@ -39,10 +39,10 @@ const orderFor = (source: string): CaptureOrder => ({
 export const MANIFEST = { manifest: 'b'.repeat(64) };
 
 /** A snapshot of the source, captured as a run does, as a restore's target under the name `beside`. */
-export async function capturedTarget(source: RdsSource, beside: string, place: RdsPlace): Promise<RdsTarget> {
+export async function captureRestoreTarget(source: RdsSource, beside: string, place: RdsFixture): Promise<RdsTarget> {
   const { client: rds, vault, now, pass } = place;
   const reach = { rds, vault, clock: { now } };
-  const handle = await createRdsSource(source, reach).start?.(orderFor(source.id));
+  const handle = await createRdsSource(source, reach).start?.(buildCaptureOrder(source.id));
   if (handle === undefined) throw new Error('a snapshot has a start');
   const ends = createRdsTracker(reach);
   while (!(await ends.poll(handle, 0)).ended) await pass();
@@ -52,7 +52,7 @@ export async function capturedTarget(source: RdsSource, beside: string, place: R
 }
 
 /** All that a restore does until there is nothing left to do, or a person must look. */
-export async function restored(target: RdsTarget, { client, pass }: Omit<RdsPlace, 'vault' | 'now'>) {
+export async function runRestoreSteps(target: RdsTarget, { client, pass }: Omit<RdsFixture, 'vault' | 'now'>) {
   const copies = createSnapshotCopies(client);
   const tags = buildRestoreTags(MANIFEST, target);
   const steps: CopyStep['next'][] = [];

@@ -8,7 +8,7 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { putDocument } from '../../../src/vault/documents.ts';
 
 /** The reference to a snapshot that a capture of an instance or Aurora cluster leaves. */
-export function referenceOf(
+export function buildToySnapshotReference(
   order: CaptureOrder,
   kind: SnapshotReference['kind'],
   at: Date,
@@ -50,7 +50,7 @@ export function referenceOf(
 }
 
 /** Captures whose artifacts are references to snapshots, without an RDS that holds them. */
-export function snapshotCaptures(
+export function createSnapshotCaptures(
   vault: Vault,
   kinds: Readonly<Record<string, SnapshotReference['kind']>>,
   now: () => Date,
@@ -64,7 +64,7 @@ export function snapshotCaptures(
     finish: async (handle) => {
       const order = JSON.parse(handle) as CaptureOrder;
       const key = `${order.prefix}${order.component}.snapshot.json`;
-      const reference = referenceOf(order, kinds[order.component] ?? 'instance', now(), kmsKey);
+      const reference = buildToySnapshotReference(order, kinds[order.component] ?? 'instance', now(), kmsKey);
       const { sha256: digest } = await putDocument(vault, key, reference);
       const size = (await vault.stat(key))?.size ?? 0;
       const at = Instant.parse(now().toISOString());

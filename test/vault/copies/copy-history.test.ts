@@ -3,10 +3,10 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
+import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
 
-const proven = async (vault: MemoryVault, { keys }: HistoryWorld) => {
+const proven = async (vault: MemoryVault, { keys }: HistoryFixture) => {
   const { status, chains } = await verifyVault({
     vault,
     publicKeys: [keys.publicKey],
@@ -17,12 +17,12 @@ const proven = async (vault: MemoryVault, { keys }: HistoryWorld) => {
 };
 
 test('a history is copied so that at every moment what the copy holds is proven', async () => {
-  const world = await historyWorld(10);
+  const world = await createHistoryFixture(10);
   await world.run('one');
   const second = new MemoryVault();
   await copyVault(world.vault, second);
   expect(await proven(second, world)).toEqual({ status: 'proven', head: 9 });
-  world.node.chain = await grown(world.node.chain, 10, branch(5, 1));
+  world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
   await world.run('two');
   // Broken off after each object: the older history is whole, and then the newer one.
   for (let heads = new Set<number | undefined>(); !heads.has(14); ) {
@@ -37,7 +37,7 @@ test('a history is copied so that at every moment what the copy holds is proven'
 });
 
 test('a manifest that was sealed while the listing ran is left to the next copy', async () => {
-  const world = await historyWorld(10);
+  const world = await createHistoryFixture(10);
   await world.run('one');
   const second = new MemoryVault();
   let sealed = false;
@@ -47,7 +47,7 @@ test('a manifest that was sealed while the listing ran is left to the next copy'
       yield object;
       if (prefix !== '' || sealed || !object.key.includes('.rlp')) continue;
       sealed = true;
-      world.node.chain = await grown(world.node.chain, 10, branch(5, 1));
+      world.node.chain = await extendChain(world.node.chain, 10, buildBranch(5, 1));
       await world.run('0-before-all-others');
     }
   };

@@ -5,14 +5,14 @@ import { CopiesDiffer, CopyRefused, copyVault } from '../../../src/vault/copies/
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const day = (n: number): Date => new Date(Date.UTC(2026, 10, n));
 
 async function vaultOf(days: number): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (let n = 1; n <= days; n += 1) await backupToy({ vault, keys, now: () => day(n) }, toSlot(day(n)));
+  for (let n = 1; n <= days; n += 1) await runToyBackup({ vault, keys, now: () => day(n) }, toSlot(day(n)));
   return vault;
 }
 
@@ -58,7 +58,7 @@ describe('a copy of a vault', () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
     await copyVault(from, to);
-    await backupToy({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
+    await runToyBackup({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
     to.objects.delete(artifacts(to)[0] ?? '');
     await copyVault(from, to);
     expect(to.objects).toEqual(from.objects);
@@ -67,7 +67,7 @@ describe('a copy of a vault', () => {
   test('leaves behind what no manifest cites, such as a run under way', async () => {
     const from = await vaultOf(1);
     const to = new MemoryVault();
-    const steps = toySteps({ vault: from, keys }, toyRun('under-way', { reason: 'manual' }));
+    const steps = createToySteps({ vault: from, keys }, buildToyRun('under-way', { reason: 'manual' }));
     await steps.claim();
     await steps.capture();
     await copyVault(from, to);
@@ -220,7 +220,7 @@ describe('two vaults', () => {
   test('with other histories of a node are never mixed', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
-    await backupToy({ vault: other, keys: newKeys() }, 'another-history', { reason: 'manual' });
+    await runToyBackup({ vault: other, keys: generateKeys() }, 'another-history', { reason: 'manual' });
     const before = new Map(other.objects);
     await expect(copyVault(one, other)).rejects.toBeInstanceOf(CopiesDiffer);
     expect(other.objects).toEqual(before);
@@ -229,7 +229,7 @@ describe('two vaults', () => {
   test('of different networks are never mixed', async () => {
     const one = await vaultOf(1);
     const other = new MemoryVault();
-    await backupToy({ vault: other, keys }, 'x', {
+    await runToyBackup({ vault: other, keys }, 'x', {
       reason: 'manual',
       network: 'another' as never,
       node: 'toy-2' as never,

@@ -3,10 +3,10 @@ import { DeliveryRoleUnusable, MemberUnavailable } from '../../../src/core/membe
 import type { Member } from '../../../src/core/members/members.ts';
 import { checkDueMembers } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 function checkWorld() {
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   const asked: string[] = [];
   const away = new Set<string>();
   const unusable = new Set<string>();

@@ -7,9 +7,9 @@ import { checkMember } from '../../../src/vault/members/check.ts';
 import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -21,7 +21,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
     'chain/consortium/slot-2-block-1-1.rlp',
     'chain/consortium/runs/slot-2/1/agreement.json',
   ])('keeps no other chain from being delivered: %s is missing', async (key) => {
-    const { vault, history, second, join, run, held, shared, act } = deliveryWorld();
+    const { vault, history, second, join, run, held, shared, act } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
     await history.seal(bytes('d'));
@@ -37,7 +37,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('a copy that finds the vault’s own bytes damaged is no fault of the member, and keeps no other chain waiting', async () => {
-    const { history, second, join, run, held, storeOf, vault } = deliveryWorld();
+    const { history, second, join, run, held, storeOf, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('c'));
     await join('bank-a');
@@ -51,7 +51,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('a damaged receipt is told, and keeps no other member from being served', async () => {
-    const { vault, history, join, run, held, shared } = deliveryWorld();
+    const { vault, history, join, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
     await run();
@@ -63,7 +63,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('a registry that breaks under way is told, and keeps no other member from being served', async () => {
-    const { vault, history, join, run, held, shared, storeOf, later } = deliveryWorld();
+    const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b');
     storeOf('bank-a').onPut = () => {
@@ -76,7 +76,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('one that hangs keeps nobody waiting for an instant', async () => {
-    const { history, join, run, held, shared, storeOf, later } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
@@ -96,7 +96,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('each is reported as soon as its delivery has ended, also one that could not begin', async () => {
-    const { vault, history, join, run, storeOf } = deliveryWorld();
+    const { vault, history, join, run, storeOf } = createDeliveryFixture();
     const time = new VirtualTime();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b', 'bank-c', 'bank-d');
@@ -116,7 +116,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('what a destination did is no word on the one that was registered since', async () => {
-    const { vault, history, join, run, storeOf, register, act, held, shared } = deliveryWorld();
+    const { vault, history, join, run, storeOf, register, act, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
     storeOf('bank-a').fault = 'refuses';
@@ -137,7 +137,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('a check of a destination is no check of the one that was registered while it was under way', async () => {
-    const { vault, register, registry, storeOf, act } = deliveryWorld();
+    const { vault, register, registry, storeOf, act } = createDeliveryFixture();
     await register('bank-a');
     const before = (await readMember(vault, 'bank-a'))?.value as Member;
     await act('bank-a', { what: 'register', destination: { kind: 'folder', path: '/elsewhere' } });
@@ -147,7 +147,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
   });
 
   test('a delivery that does not know of a new registration yet hides nothing of what was delivered there', async () => {
-    const { vault, history, join, run, registry, openDestination } = deliveryWorld();
+    const { vault, history, join, run, registry, openDestination } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const old = (await readMember(vault, 'bank-a'))?.value;
@@ -164,7 +164,7 @@ describe('what is wrong with one chain, one member or one registration', () => {
 
 describe('what goes out', () => {
   test('a manifest that cites what is private takes it nowhere', async () => {
-    const { vault, history, join, run, held } = deliveryWorld();
+    const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const key = 'sets/validator/identities.json';
@@ -186,7 +186,7 @@ describe('what goes out', () => {
   });
 
   test('a manifest that does not follow the one that the member has goes nowhere', async () => {
-    const { vault, history, join, run, held } = deliveryWorld();
+    const { vault, history, join, run, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     await run();
@@ -200,8 +200,8 @@ describe('what goes out', () => {
   });
 
   test('the key of a new signer is there before what it signed, also if it came under way', async () => {
-    const signer = newToySigner();
-    const { history, join, run, storeOf } = deliveryWorld();
+    const signer = createToySigner();
+    const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const order: string[] = [];
@@ -221,7 +221,7 @@ describe('what goes out', () => {
   });
 
   test('bytes that are asked for a second time are proved a second time', async () => {
-    const { vault, history, join, run, storeOf, held } = deliveryWorld();
+    const { vault, history, join, run, storeOf, held } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const key = 'chain/consortium/slot-1-block-0-0.rlp';
@@ -239,7 +239,7 @@ describe('what goes out', () => {
 
 describe('what a vault may not make a delivery do', () => {
   const world = async () => {
-    const made = deliveryWorld();
+    const made = createDeliveryFixture();
     await made.history.seal(Buffer.from('a'));
     await made.join('bank-a');
     return made;
@@ -251,7 +251,7 @@ describe('what a vault may not make a delivery do', () => {
       'keys/%.pem',
       '-----BEGIN PRIVATE KEY-----\nsecret\n-----END PRIVATE KEY-----\n',
     ],
-    ['a public key under the name of another', 'keys/%.pem', newKeys().publicKey],
+    ['a public key under the name of another', 'keys/%.pem', generateKeys().publicKey],
     ['an endorsement that is none', 'keys/%.endorsed-by-%.sig', 'secret'],
   ])('%s goes to nobody, nor what such keys verify, and is named', async (_, name, text) => {
     const { vault, run, storeOf, held } = await world();

@@ -3,7 +3,7 @@ import { evaluateMemberAlarms } from '../../../src/core/members/alarms.ts';
 import { readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { readMemberStatus } from '../../../src/vault/members/status.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 const isFile = (key: string) => key.endsWith('.rlp');
@@ -11,7 +11,7 @@ const bodies = (of: string, count: number) => Array.from({ length: count }, (_, 
 
 /** A world in which what is put into each member's store is written down. */
 function witnessWorld() {
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   const { act, storeOf, held, shared, vault } = world;
   const puts = new Map<string, string[]>();
   const join = async (member: string, ...wishes: { chainFiles: boolean }[]) => {

@@ -1,15 +1,20 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { getMemberKey } from '../../../src/vault/layout.ts';
-import { isDamage } from '../../../src/vault/members/deliverables.ts';
+import { isDamageError } from '../../../src/vault/members/deliverables.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
 import { publishKey } from '../../../src/vault/trust.ts';
-import { provenLaws, receiptLaws } from '../../support/members/delivery-laws.ts';
-import { type Asked, DeliveryModel, type Ended, newSigner } from '../../support/members/delivery-model.ts';
+import { checkReceiptInvariants, checkReceiptsVerify } from '../../support/members/delivery-laws.ts';
+import {
+  DeliveryModel,
+  type DeliveryOutcome,
+  type DeliveryRequest,
+  newSigner,
+} from '../../support/members/delivery-model.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { type Numbers, numbers } from '../../support/numbers.ts';
-import { seedsOf } from '../../support/seeds.ts';
+import { createSeededRandom, type SeededRandom } from '../../support/numbers.ts';
+import { listSeeds } from '../../support/seeds.ts';
 
-const seeds = seedsOf(500);
+const seeds = listSeeds(500);
 
 const MEMBERS = Array.from({ length: 10 }, (_, n) => `m${n}`);
 const [JOINER = '', HIJACKED = '', SLOW = '', ...REST] = MEMBERS;
@@ -22,7 +27,7 @@ const WITNESS = REST[4] ?? '';
 /** The registry with nine members, as every run begins. */
 let begun: ReadonlyMap<string, Uint8Array>;
 beforeAll(async () => {
-  const model = new DeliveryModel(numbers(0));
+  const model = new DeliveryModel(createSeededRandom(0));
   for (const id of MEMBERS.filter((each) => each !== JOINER)) await model.join(id, `/${id}/1`);
   await updateMember(model.registry, PICKY, { what: 'set', chains: ['consortium'] });
   await model.set(WITNESS, 'no files');
@@ -39,13 +44,13 @@ const count = (what: string) => {
 class Run {
   readonly model: DeliveryModel;
   readonly did: string[] = [];
-  readonly #random: Numbers;
+  readonly #random: SeededRandom;
   #files = 0;
   #grown = Promise.resolve();
   /** Have another place than what anybody has seen. */
   #moves = 1;
 
-  constructor(random: Numbers) {
+  constructor(random: SeededRandom) {
     this.#random = random;
     this.model = new DeliveryModel(random, begun);
     this.model.without.set(WITNESS, Number.NEGATIVE_INFINITY);
@@ -96,7 +101,7 @@ class Run {
   }
 
   /** What delivers in this step. */
-  asked(): Asked {
+  asked(): DeliveryRequest {
     const at = 1 + this.#random.below(this.#random.one([20, 150, 500]));
     const after = this.#random.chance(0.5);
     const doomed = this.#random.next();
@@ -163,7 +168,12 @@ class Run {
   }
 
   /** A delivery that was let end has brought to every member that is well what there was when it began. */
-  #lawsOfEnd(ended: Ended, asked: Asked, before: readonly string[], damaged: string | undefined): void {
+  #lawsOfEnd(
+    ended: DeliveryOutcome,
+    asked: DeliveryRequest,
+    before: readonly string[],
+    damaged: string | undefined,
+  ): void {
     const { model } = this;
     count(ended.error === undefined ? 'ended' : 'rejected');
     for (const { member, since } of ended.failed ? [] : ended.refused) {
@@ -173,7 +183,7 @@ class Run {
     }
     const told = ended.error instanceof Error && ended.error.message === 'told to end';
     if (ended.failed || asked.bounds !== undefined || asked.patience !== undefined) return;
-    if (ended.error !== undefined && !told && !(damaged !== undefined && isDamage(ended.error))) {
+    if (ended.error !== undefined && !told && !(damaged !== undefined && isDamageError(ended.error))) {
       model.broken.push(`a delivery rejected: ${ended.error instanceof Error ? ended.error.message : 'no error'}`);
     }
     const node = damaged?.startsWith('chain/') ? damaged.split('/')[1] : undefined;
@@ -191,7 +201,7 @@ class Run {
   #receiptLaws(atRest: boolean): void {
     for (const id of MEMBERS) {
       if (!this.model.vault.objects.has(getMemberKey(id, 1))) continue;
-      this.model.broken.push(...receiptLaws(this.model, id, atRest && !this.model.placeOf(id).stolen));
+      this.model.broken.push(...checkReceiptInvariants(this.model, id, atRest && !this.model.placeOf(id).stolen));
     }
   }
 
@@ -232,7 +242,7 @@ class Run {
     this.#receiptLaws(true);
     // Every third run: a delivery that has nothing to do costs as much as one that has, and so does a proof.
     if (this.model.puts % 3 !== 0) return;
-    model.broken.push(...(await provenLaws(model)));
+    model.broken.push(...(await checkReceiptsVerify(model)));
     const puts = model.puts;
     const keys = model.vault.objects.size;
     await model.time.drive(model.deliver());
@@ -241,7 +251,7 @@ class Run {
 }
 
 async function runOf(seed: number): Promise<Run> {
-  const random = numbers(seed);
+  const random = createSeededRandom(seed);
   const run = new Run(random);
   await run.grow();
   for (const key of ['keys/secret.key', 'sets/v/manifests/00000001.json', 'leases/consortium/x/00000001.json'])
@@ -272,7 +282,7 @@ describe('delivery to ten members, of which some fail at any moment', () => {
   }, 2_400_000);
 
   test('keeps them with 500 files', async () => {
-    const run = new Run(numbers(500));
+    const run = new Run(createSeededRandom(500));
     const { model } = run;
     // One that is slow, and was kept from it before, has hundreds of objects to catch up with.
     model.patience = 600_000;

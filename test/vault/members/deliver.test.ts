@@ -3,7 +3,7 @@ import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -11,7 +11,7 @@ const bytes = (text: string) => Buffer.from(text);
 
 describe('delivery', () => {
   test('brings every member the same files, and a second one has nothing to do', async () => {
-    const { vault, history, join, run, held, shared, storeOf } = deliveryWorld();
+    const { vault, history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'));
     await history.seal(bytes('c'));
     await join('bank-a', 'bank-b');
@@ -22,7 +22,7 @@ describe('delivery', () => {
   });
 
   test('puts a manifest behind all that it cites, and the newer one behind the older', async () => {
-    const { history, join, run, storeOf, vault } = deliveryWorld();
+    const { history, join, run, storeOf, vault } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(`${n}a`), bytes(`${n}b`));
     await join('bank-a');
     const order: string[] = [];
@@ -42,7 +42,7 @@ describe('delivery', () => {
   });
 
   test('has the files of several manifests on their way at once, and each manifest still behind the one before', async () => {
-    const { history, join, run, storeOf, shared, held } = deliveryWorld();
+    const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     let now = 0;
@@ -66,7 +66,7 @@ describe('delivery', () => {
   });
 
   test('seals a manifest once all that it cites is there, whatever is on its way of those behind it', async () => {
-    const { history, join, run, storeOf, shared, held } = deliveryWorld();
+    const { history, join, run, storeOf, shared, held } = createDeliveryFixture();
     for (let n = 0; n < 6; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     const store = storeOf('bank-a');
@@ -81,7 +81,7 @@ describe('delivery', () => {
   });
 
   test('brings 10,000 files with a manifest each within an hour, if a copy takes 0.5 s and any other call 0.05', async () => {
-    const { history, join, storeOf, vault, registry } = deliveryWorld();
+    const { history, join, storeOf, vault, registry } = createDeliveryFixture();
     for (let n = 0; n < 100; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     const time = new VirtualTime();
@@ -108,7 +108,7 @@ describe('delivery', () => {
   });
 
   test('gives nothing to a member that is no backup target, keeps what it has, and sends the pause after it', async () => {
-    const { history, register, act, run, held, shared } = deliveryWorld();
+    const { history, register, act, run, held, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await register('bank-a');
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'off', objects: 0 } });
@@ -127,7 +127,7 @@ describe('delivery', () => {
   });
 
   test.each(['away', 'hangs'] as const)('a member that %s keeps nobody waiting', async (fault) => {
-    const { history, join, run, held, shared, storeOf, later } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 10; n++) await history.seal(bytes(String(n)));
     await join('bank-a', 'bank-b', 'bank-c');
     storeOf('bank-b').fault = fault;
@@ -145,7 +145,7 @@ describe('delivery', () => {
   });
 
   test('a member that fails is tried again only after a while, which grows, and recovers by itself', async () => {
-    const { history, join, run, storeOf, later, vault } = deliveryWorld();
+    const { history, join, run, storeOf, later, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     storeOf('bank-a').fault = 'away';
@@ -163,7 +163,7 @@ describe('delivery', () => {
   });
 
   test('a member that has failed is tried at once when a person wants it so, and one that is suspended is not', async () => {
-    const { history, join, run, act, storeOf } = deliveryWorld();
+    const { history, join, run, act, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a', 'bank-b');
     storeOf('bank-a').fault = 'away';
@@ -178,7 +178,7 @@ describe('delivery', () => {
   });
 
   test('a member that refuses us is suspended until a person has looked', async () => {
-    const { history, join, run, storeOf, later, vault, registry } = deliveryWorld();
+    const { history, join, run, storeOf, later, vault, registry } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     storeOf('bank-a').fault = 'refuses';
@@ -197,7 +197,7 @@ describe('delivery', () => {
   });
 
   test('an object that is there with other bytes is never overwritten, and suspends the member as TAMPERED', async () => {
-    const { history, join, run, storeOf } = deliveryWorld();
+    const { history, join, run, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const key = 'chain/consortium/slot-1-block-0-0.rlp';
@@ -208,7 +208,7 @@ describe('delivery', () => {
   });
 
   test('bytes that are not what was sealed go to nobody, and are no member’s fault', async () => {
-    const { history, join, run, held, vault } = deliveryWorld();
+    const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await history.seal(bytes('b'));
     await join('bank-a', 'bank-b');
@@ -222,7 +222,7 @@ describe('delivery', () => {
   });
 
   test('an answer that was lost costs nothing but the question, and the receipts still say what lies there', async () => {
-    const { history, join, run, held, shared, storeOf, later, receipts } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf, later, receipts } = createDeliveryFixture();
     await history.seal(bytes('a'), bytes('b'), bytes('c'));
     await join('bank-a');
     storeOf('bank-a').fault = 'loses answers';
@@ -236,7 +236,7 @@ describe('delivery', () => {
   });
 
   test('goes on in bounded batches, each with a receipt that is chained to the one before', async () => {
-    const { history, join, run, held, shared, receipts } = deliveryWorld();
+    const { history, join, run, held, shared, receipts } = createDeliveryFixture();
     await history.seal(...Array.from({ length: 20 }, (_, n) => bytes(String(n))));
     await join('bank-a');
     const first = await run({ objects: 7 });
@@ -251,7 +251,7 @@ describe('delivery', () => {
   });
 
   test('a member that registers another destination is filled from the beginning', async () => {
-    const { history, join, run, held, shared, storeOf } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     await run();
@@ -268,7 +268,7 @@ describe('delivery', () => {
   ] as const)(
     'a member that is no target any more gets nothing further while a delivery is under way: %j',
     async (off) => {
-      const { history, join, run, held, storeOf, act, later, shared } = deliveryWorld();
+      const { history, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
       for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
       await join('bank-a');
       storeOf('bank-a').onPut = ({ key }) => {
@@ -282,7 +282,7 @@ describe('delivery', () => {
   );
 
   test('a member that wants fewer chains while a delivery is under way gets nothing further of the others', async () => {
-    const { history, second, join, run, held, storeOf, act, later, shared } = deliveryWorld();
+    const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 8; n++) await history.seal(bytes(String(n)));
     for (let n = 0; n < 3; n++) await second.seal(bytes(String(n)));
     await join('bank-a');
@@ -303,7 +303,7 @@ describe('delivery', () => {
   });
 
   test('a chain that a member no longer wants is not begun by the very object that would be next', async () => {
-    const { history, second, join, run, held, storeOf, act, later } = deliveryWorld();
+    const { history, second, join, run, held, storeOf, act, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
     await join('bank-a');
@@ -318,7 +318,7 @@ describe('delivery', () => {
   });
 
   test('one that wants fewer chains for a moment is not said to be whole, and comes to be with the next delivery', async () => {
-    const { history, second, join, run, held, storeOf, act, later, shared } = deliveryWorld();
+    const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await second.seal(bytes('z'));
     await join('bank-a');
@@ -335,7 +335,7 @@ describe('delivery', () => {
   });
 
   test('a chain that a member has come to want while a delivery is under way comes with the next one', async () => {
-    const { history, second, join, run, held, storeOf, act, later, shared } = deliveryWorld();
+    const { history, second, join, run, held, storeOf, act, later, shared } = createDeliveryFixture();
     for (let n = 0; n < 4; n++) await history.seal(bytes(String(n)));
     await second.seal(bytes('z'));
     await join('bank-a');
@@ -351,7 +351,7 @@ describe('delivery', () => {
   });
 
   test('nothing goes out but chain files, their documents, and what verifies them', async () => {
-    const { history, join, run, held, vault } = deliveryWorld();
+    const { history, join, run, held, vault } = createDeliveryFixture();
     await history.seal(bytes('a'));
     for (const key of [
       'sets/validator/manifests/00000001.json',

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { getChainManifestKey, parseKeyNumber } from '../../../src/vault/layout.ts';
-import { type DeliveryUnit, isDamage, readDeliveryUnits } from '../../../src/vault/members/deliverables.ts';
+import { type DeliveryUnit, isDamageError, readDeliveryUnits } from '../../../src/vault/members/deliverables.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
@@ -117,7 +117,7 @@ describe('the manifests behind a cursor', () => {
     for (const key of memory.objects.keys()) if (isLost(key)) memory.objects.delete(key);
     const { seqs, error } = await taken(units());
     expect(seqs).toEqual([1, 2, 3, 4, 5]);
-    expect(isDamage(error)).toBe(true);
+    expect(isDamageError(error)).toBe(true);
     expect(String(error)).toMatch(/00000006|slot-6/);
   });
 

@@ -9,12 +9,12 @@ import { appendReceipt, readDeliveredState, readDestinationReceipts } from '../.
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { publishKey } from '../../../src/vault/trust.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 /** A member with three receipts and two proofs. */
 async function world() {
-  const made = deliveryWorld();
+  const made = createDeliveryFixture();
   const { vault, history, joinReadable, run, readBack, later } = made;
   await history.seal(Buffer.from('a'));
   await joinReadable('bank-a');
@@ -44,7 +44,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
     'whose signature is another’s',
     async ({ vault, json }) => {
       const bytes = vault.objects.get(receipt(3)) ?? new Uint8Array();
-      vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), await newToySigner().sign(bytes));
+      vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), await createToySigner().sign(bytes));
       expect(json(receipt(3)).seq).toBe(3);
     },
     'the signature of deliveries/bank-a/00000003.json does not match',
@@ -69,14 +69,14 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
   ],
   [
     'that was signed again by a key that is not there',
-    ({ json, signAgain }) => signAgain(receipt(3), json(receipt(3)), newToySigner()),
+    ({ json, signAgain }) => signAgain(receipt(3), json(receipt(3)), createToySigner()),
     'whose key is not in the vault',
   ],
   [
     'that was signed again under a key file that is not that key',
     async ({ vault, json, signAgain }) => {
-      const signer = newToySigner();
-      const other = newToySigner();
+      const signer = createToySigner();
+      const other = createToySigner();
       await signAgain(receipt(3), json(receipt(3)), signer);
       vault.objects.set(getPublicKeyKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
     },
@@ -85,7 +85,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
   [
     'behind one that was signed again by a key that is there',
     async ({ vault, json, signAgain }) => {
-      const signer = newToySigner();
+      const signer = createToySigner();
       await publishKey(vault, signer);
       await signAgain(receipt(2), json(receipt(2)), signer);
     },
@@ -147,7 +147,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
   test('a proof whose signature does not fit is refused by name', async () => {
     const { vault, member, readBack, history, run } = await world();
     const bytes = vault.objects.get(getProofKey('bank-a', 2)) ?? new Uint8Array();
-    vault.objects.set(getSignatureKey(getProofKey('bank-a', 2), sha256(bytes)), await newToySigner().sign(bytes));
+    vault.objects.set(getSignatureKey(getProofKey('bank-a', 2), sha256(bytes)), await createToySigner().sign(bytes));
     const refused = { name: 'NotADocument', message: expect.stringContaining('proofs/bank-a/00000002.json') };
     await expect(loadReadBacks(vault, await member())).rejects.toMatchObject(refused);
     await history.seal(Buffer.from('d'));
@@ -158,7 +158,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
 
 describe('two deliveries at once', () => {
   test('count every object once, and each is listed by one receipt', async () => {
-    const { history, join, run, shared, held, receipts, storeOf } = deliveryWorld();
+    const { history, join, run, shared, held, receipts, storeOf } = createDeliveryFixture();
     for (let n = 0; n < 12; n++) await history.seal(Buffer.from(`${n} a`), Buffer.from(`${n} b`));
     await join('bank-a');
     storeOf('bank-a').fault = 'slow';
@@ -181,7 +181,7 @@ describe('two deliveries at once', () => {
   });
 
   async function both() {
-    const { vault, join, registry } = deliveryWorld();
+    const { vault, join, registry } = createDeliveryFixture();
     await join('bank-a');
     const member = (await readMember(vault, 'bank-a'))?.value as Member;
     const state = await readDeliveredState(vault, member);
@@ -210,7 +210,7 @@ describe('two deliveries at once', () => {
 });
 
 test('what was begun of a manifest is kept in mind while another chain moves on: nothing is put or counted twice', async () => {
-  const { vault, history, second, join, run, storeOf, held } = deliveryWorld();
+  const { vault, history, second, join, run, storeOf, held } = createDeliveryFixture();
   await join('bank-a');
   const puts: string[] = [];
   storeOf('bank-a').onPut = ({ key }) => void puts.push(key);

@@ -6,7 +6,7 @@ import { checkMember } from '../../../src/vault/members/check.ts';
 import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -27,7 +27,7 @@ describe('a delivery to a store that never answers', () => {
   const healthy = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 
   test('ends for everybody: nine are whole and not delayed, the one is degraded by name', async () => {
-    const { vault, history, join, run, held, shared, storeOf, later } = deliveryWorld();
+    const { vault, history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join(...healthy, 'gone');
     // These two go together, and one of them is to recover before the other is given up.
@@ -57,7 +57,7 @@ describe('a delivery to a store that never answers', () => {
   });
 
   test('writes the receipt of what was there before, and tells what comes later to nobody', async () => {
-    const { history, join, run, held, shared, storeOf, receipts, later } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf, receipts, later } = createDeliveryFixture();
     for (let n = 0; n < 5; n++) await history.seal(bytes(String(n)));
     await join('bank-a');
     const store = storeOf('bank-a');
@@ -80,7 +80,7 @@ describe('a delivery to a store that never answers', () => {
   });
 
   test('is not tried again while a call that was given up has not come back: at once, and by no further call', async () => {
-    const { history, join, run, held, shared, storeOf, later } = deliveryWorld();
+    const { history, join, run, held, shared, storeOf, later } = createDeliveryFixture();
     await history.seal(bytes('a'));
     await join('bank-a');
     const store = storeOf('bank-a');
@@ -102,7 +102,7 @@ describe('a delivery to a store that never answers', () => {
   });
 
   test('leaves the member’s check to the next hour', async () => {
-    const { vault, register, registry, storeOf, boundedBy } = deliveryWorld();
+    const { vault, register, registry, storeOf, boundedBy } = createDeliveryFixture();
     await register('bank-a');
     storeOf('bank-a').fault = 'stuck';
     const time = new VirtualTime();

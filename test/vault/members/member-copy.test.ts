@@ -2,15 +2,15 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
-import { delivered, threeRuns } from '../../support/members/copy.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { createMemberCopy, createThreeRunHistory } from '../../support/members/copy.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryWorld;
+let world: HistoryFixture;
 beforeAll(async () => {
-  world = await threeRuns();
+  world = await createThreeRunHistory();
 });
 
 async function prove(vault: MemoryVault, more = {}) {
@@ -27,11 +27,11 @@ async function prove(vault: MemoryVault, more = {}) {
 }
 
 test('a member that has the earlier public key alone accepts its successor, and is told of it', async () => {
-  const { history, join, run, storeOf } = deliveryWorld();
+  const { history, join, run, storeOf } = createDeliveryFixture();
   await history.seal(Buffer.from('a'));
   await join('bank-a');
   await run();
-  const successor = newToySigner();
+  const successor = createToySigner();
   Object.assign(history, { signer: successor, endorser: unprovenSigner });
   await history.seal(Buffer.from('b'));
   await run();
@@ -45,7 +45,7 @@ test('a member that has the earlier public key alone accepts its successor, and 
 
 describe('what lies at a member', () => {
   test('is proven whole, every byte of every file, without a word of sets or leases', async () => {
-    const vault = await delivered(world.vault);
+    const vault = await createMemberCopy(world.vault);
     expect([...vault.objects.keys()].filter((key) => /^(sets|leases)\//.test(key))).toEqual([]);
     const files = [...vault.objects].filter(([key]) => key.endsWith('.rlp'));
     const bytes = files.reduce((sum, [, each]) => sum + each.length, 0);
@@ -54,19 +54,19 @@ describe('what lies at a member', () => {
   });
 
   test('is proven while manifests are on their way; what they will cite is told, and no obstacle', async () => {
-    const { status, codes, heads, all } = await prove(await delivered(world.vault, 2));
+    const { status, codes, heads, all } = await prove(await createMemberCopy(world.vault, 2));
     expect([status, codes]).toEqual(['proven', ['OBJECT_UNCITED']]);
     expect(heads).toMatchObject([{ seq: 2 }]);
     expect(all[0]?.text).toContain(`4 objects that no manifest of ${CHAIN_NODE} cites`);
   });
 
   test('is unknown before the first manifest has come', async () => {
-    const { status, codes } = await prove(await delivered(world.vault, 0));
+    const { status, codes } = await prove(await createMemberCopy(world.vault, 0));
     expect([status, codes]).toEqual(['unknown', ['NOTHING_TO_PROVE']]);
   });
 
   test('is found from the folder or bucket that the share lies in', async () => {
-    const share = await delivered(world.vault);
+    const share = await createMemberCopy(world.vault);
     const bucket = new MemoryVault();
     for (const [key, bytes] of share.objects) await bucket.putOnce(`ledgerhold/lab/bank-a/${key}`, bytes);
     const { status, all } = await prove(bucket);
@@ -81,7 +81,7 @@ describe('what lies at a member', () => {
     'zzz/1.json',
     'keyring/1.pem',
   ])('a stranger’s %s is told, and no obstacle', async (key) => {
-    const vault = await delivered(world.vault);
+    const vault = await createMemberCopy(world.vault);
     await vault.putOnce(key, Buffer.from('x'));
     const { status, codes, all } = await prove(vault);
     expect([status, codes]).toEqual(['proven', ['OBJECT_FOREIGN']]);
@@ -89,11 +89,11 @@ describe('what lies at a member', () => {
   });
 
   test('any object that is missing, or has one bit turned over, is found', async () => {
-    const whole = await delivered(world.vault);
+    const whole = await createMemberCopy(world.vault);
     for (const [key, bytes] of whole.objects) {
-      const gone = await delivered(world.vault);
+      const gone = await createMemberCopy(world.vault);
       gone.objects.delete(key);
-      const turned = await delivered(world.vault);
+      const turned = await createMemberCopy(world.vault);
       turned.objects.set(
         key,
         bytes.map((byte, at) => (at === bytes.length >> 1 ? byte ^ 1 : byte)),
@@ -105,7 +105,7 @@ describe('what lies at a member', () => {
   });
 
   test('is refused under another key', async () => {
-    const report = await prove(await delivered(world.vault), { publicKeys: [newKeys().publicKey] });
+    const report = await prove(await createMemberCopy(world.vault), { publicKeys: [generateKeys().publicKey] });
     expect([report.status, new Set(report.codes)]).toEqual(['violated', new Set(['SIGNER_UNTRUSTED'])]);
   });
 });

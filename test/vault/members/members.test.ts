@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { readMember, readMembers, readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 
 describe('the registry of members', () => {
   test('keeps every version, with who and when, and loses none of two acts at once', async () => {
-    const { vault, register, registry } = deliveryWorld();
+    const { vault, register, registry } = createDeliveryFixture();
     await register('bank-a');
     await Promise.all([
       updateMember(registry, 'bank-a', { what: 'set', environmentBackupTarget: true }),
@@ -24,7 +24,7 @@ describe('the registry of members', () => {
   test.each(['edited', 'moved', 'truncated'])(
     'a version that was %s is named, and nothing is delivered there',
     async (how) => {
-      const { vault, join, run, history, held, shared } = deliveryWorld();
+      const { vault, join, run, history, held, shared } = createDeliveryFixture();
       await history.seal(bytes('a'));
       await join('bank-a', 'bank-b');
       const key = 'members/bank-a/00000003.json';
@@ -46,7 +46,7 @@ describe('the registry of members', () => {
     ['edited', (version: object) => ({ ...version, by: 'nobody' })],
     ['taken away', () => undefined],
   ])('a version of the registry before the newest that was %s is refused by name', async (_, edit) => {
-    const { vault, join } = deliveryWorld();
+    const { vault, join } = createDeliveryFixture();
     await join('bank-a');
     const newest = (await readMember(vault, 'bank-a'))?.value.n ?? 0;
     const key = `members/bank-a/${String(newest - 1).padStart(8, '0')}.json`;

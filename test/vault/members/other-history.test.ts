@@ -3,15 +3,15 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout.ts';
 import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
-type World = ReturnType<typeof deliveryWorld>;
+type World = ReturnType<typeof createDeliveryFixture>;
 
 /** A new vault of the same network, whose member still has the files of the first one. */
 async function deployedAgain(): Promise<{ readonly before: World; readonly now: World }> {
-  const before = deliveryWorld();
-  const now = deliveryWorld();
+  const before = createDeliveryFixture();
+  const now = createDeliveryFixture();
   await before.history.seal(Buffer.from('a'));
   await before.join('bank-a');
   await before.run();
@@ -85,7 +85,7 @@ describe('a place that another vault has filled', () => {
   });
 
   test('is ours after a first delivery that ended before its receipt', async () => {
-    const { history, join, run, storeOf, vault, held, shared } = deliveryWorld();
+    const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
     await run();
@@ -97,7 +97,7 @@ describe('a place that another vault has filled', () => {
   });
 
   test('is ours if a receipt of an earlier registration names it, as those of the first release do', async () => {
-    const { history, join, run, storeOf, vault, held, shared } = deliveryWorld();
+    const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
     await run();
@@ -109,7 +109,7 @@ describe('a place that another vault has filled', () => {
   });
 
   test('is named by `verify` if a vault of the first release has gone on there', async () => {
-    const { history, join, run, storeOf, vault } = deliveryWorld();
+    const { history, join, run, storeOf, vault } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
     storeOf('bank-a').objects.set('format.json', vault.objects.get('format.json') ?? Buffer.of());
@@ -126,7 +126,7 @@ describe('a place that another vault has filled', () => {
   });
 
   test('is filled if it has only a format, and we may read', async () => {
-    const { history, join, run, storeOf, vault, held, shared } = deliveryWorld();
+    const { history, join, run, storeOf, vault, held, shared } = createDeliveryFixture();
     await history.seal(Buffer.from('a'));
     await join('bank-a');
     const store = storeOf('bank-a');
@@ -142,14 +142,14 @@ describe('a copy that is newer than the vault', () => {
 
   /** The member has manifests 1 to 6. The vault is as it was after the first, with or without its registry and receipts. */
   async function setBack(keeps: 'everything' | 'the history', rotates = false) {
-    const before = deliveryWorld();
-    const now = deliveryWorld();
+    const before = createDeliveryFixture();
+    const now = createDeliveryFixture();
     await now.history.seal(Buffer.from('a'));
     await now.joinReadable('bank-a');
     await now.run();
     // Its first manifest has the same bytes.
     await before.history.seal(Buffer.from('a'));
-    if (rotates) Object.assign(before.history, { endorser: unprovenSigner, signer: newToySigner() });
+    if (rotates) Object.assign(before.history, { endorser: unprovenSigner, signer: createToySigner() });
     for (const body of 'bcdef') await before.history.seal(Buffer.from(body));
     const store = now.storeOf('bank-a');
     for (const [key, bytes] of before.vault.objects) if (!store.objects.has(key)) store.objects.set(key, bytes);

@@ -7,14 +7,14 @@ import { sha256 } from '../../../src/io/digest.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { readMemberStatus } from '../../../src/vault/members/status.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 
 const DAY = 86_400;
 const HOUR = 3600;
 
 /** A member that lets us read, with a few dozen objects. */
 async function readable(files = 6) {
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   for (let n = 0; n < files; n++) await world.history.seal(Buffer.from(`file ${n}`));
   await world.joinReadable('bank-a');
   await world.run();

@@ -9,14 +9,14 @@ import { getChainManifestKey, getDeliveryKey, getProofKey, getSignatureKey } fro
 import { endorseKey } from '../../../src/vault/trust.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 const DAY = 86_400;
 
 /** Two members of two chains; bank-a has four receipts of two registrations, and a week of proofs. */
 async function filled() {
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   const { history, second, run, readBack, later, join, joinReadable } = world;
   await history.seal(Buffer.from('a'), Buffer.from('b'));
   await join('bank-b');
@@ -111,7 +111,7 @@ const WRONG: readonly Wrong[] = [
   ['a receipt of another network', again(receipt(4), () => ({ network: 'other' })), 'LINK_FOREIGN', receipt(4)],
   [
     'a receipt signed again by a foreign key',
-    (all) => signAgain(all, receipt(4), () => ({}), newToySigner()),
+    (all) => signAgain(all, receipt(4), () => ({}), createToySigner()),
     'SIGNER_UNTRUSTED',
     receipt(4),
   ],
@@ -125,7 +125,7 @@ const WRONG: readonly Wrong[] = [
     'a receipt with another’s signature',
     async (all) => {
       const bytes = all.get(receipt(2)) ?? Buffer.of();
-      all.set(getSignatureKey(receipt(2), sha256(bytes)), await newToySigner().sign(bytes));
+      all.set(getSignatureKey(receipt(2), sha256(bytes)), await createToySigner().sign(bytes));
     },
     'SIGNATURE_WRONG',
     receipt(2),
@@ -308,14 +308,14 @@ describe('what members were given', () => {
   test('is unknown without a key, and refused under another one, in few words however many there are', async () => {
     const without = await prove(world.vault, { publicKeys: [] });
     expect([codes(without), without.members[0]?.status]).toEqual([['NO_PUBLIC_KEY'], 'unknown']);
-    const other = await prove(world.vault, { publicKeys: [await newToySigner().publicKeyPem()] });
+    const other = await prove(world.vault, { publicKeys: [await createToySigner().publicKeyPem()] });
     expect([codes(other), other.members[0]?.status]).toEqual([['SIGNER_UNTRUSTED'], 'violated']);
     expect(other.members[0]?.findings).toHaveLength(3);
     expect(other.members[0]?.findings.at(-1)?.text).toContain('(and 9 more like it)');
   });
 
   test('by a key that the given one endorses is proven, and such a key that is gone is missed', async () => {
-    const signer = newToySigner();
+    const signer = createToySigner();
     const vault = await changed(async (all) => {
       const own = new MemoryVault();
       await endorseKey(own, unprovenSigner, await signer.publicKeyPem());

@@ -7,13 +7,13 @@ import { getMemberKey } from '../../../src/vault/layout.ts';
 import { computeSelfDigest } from '../../../src/vault/members/members.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type Objects, valueAt } from '../../support/lies.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
+import { type Objects, parseStoredJson } from '../../support/lies.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
 /** `bank-a` has receipts and lets us read, `bank-c` was only registered. */
 async function filled() {
-  const all = deliveryWorld();
+  const all = createDeliveryFixture();
   await all.history.seal(Buffer.from('a'), Buffer.from('b'));
   await all.joinReadable('bank-a');
   await all.run();
@@ -52,7 +52,7 @@ const rewriting =
   (objects: Objects): void => {
     let edit = change;
     for (let each = n; objects.has(at(each, member)); each += 1) {
-      const value = valueAt<Member>(objects, at(each, member));
+      const value = parseStoredJson<Member>(objects, at(each, member));
       const next = { ...value, ...edit(value) };
       const bytes = toCanonicalBytes({ ...next, self: computeSelfDigest(next) });
       objects.set(at(each, member), bytes);
@@ -85,7 +85,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
     ],
     [
       'an edited version',
-      (all) => all.set(at(3), toCanonicalBytes({ ...valueAt<Member>(all, at(3)), by: 'somebody else' })),
+      (all) => all.set(at(3), toCanonicalBytes({ ...parseStoredJson<Member>(all, at(3)), by: 'somebody else' })),
       'DOCUMENT_DAMAGED',
       at(3),
     ],

@@ -3,13 +3,13 @@ import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
 import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { sealNoted } from '../../support/rotation/noted-sets.ts';
+import { sealSetWithNotes } from '../../support/rotation/noted-sets.ts';
 
 test('names the kept sets that need a KMS key, also one that newer sets no longer need', async () => {
   const vault = new MemoryVault();
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
-  for (const [n, each] of notes.entries()) await sealNoted(vault, 'toy-1', `slot-${n}`, each);
-  await sealNoted(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
+  for (const [n, each] of notes.entries()) await sealSetWithNotes(vault, 'toy-1', `slot-${n}`, each);
+  await sealSetWithNotes(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
   await vault.putOnce(getTombstoneKey('toy-1', 1), Buffer.from('{}'));
   let now = new Date('2026-11-01T00:00:00Z');
   const keptSets = createRetainedSetsReader(vault, { now: () => now });
@@ -21,7 +21,7 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
   };
   expect(await read()).toEqual({ all, byKey });
 
-  await sealNoted(vault, 'toy-2', 'later', {});
+  await sealSetWithNotes(vault, 'toy-2', 'later', {});
   expect((await read()).all).toEqual(all);
   // A manifest that was read once is not read again.
   vault.objects.delete(getManifestKey('toy-1', 3));

@@ -6,26 +6,26 @@ import { planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
-  backupToy,
+  buildToyRun,
+  createToySteps,
+  generateKeys,
   healthy,
-  newKeys,
+  runToyBackup,
   toyProtocol,
-  toyRun,
-  toySteps,
   WITH_IDENTITIES,
   whole,
   withheld,
 } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 let vault: Vault;
 beforeEach(() => {
   vault = new MemoryVault();
 });
 
 const slot = (hour: number) => `2026-11-01T0${hour}:00:00Z`;
-const sealAt = (hour: number, readings: Parameters<typeof backupToy>[3] = healthy) =>
-  backupToy({ vault, keys, now: () => new Date(slot(hour)) }, slot(hour), WITH_IDENTITIES, readings);
+const sealAt = (hour: number, readings: Parameters<typeof runToyBackup>[3] = healthy) =>
+  runToyBackup({ vault, keys, now: () => new Date(slot(hour)) }, slot(hour), WITH_IDENTITIES, readings);
 const manifestOf = async (seq: number) => {
   const manifest = await readManifest(vault, 'toy-1', seq);
   if (manifest === undefined) throw new Error(`there is no set ${seq}`);
@@ -82,8 +82,8 @@ describe('a set whose identities were not given out', () => {
   });
 
   test('is captured again after a lost answer: what was stored first counts', async () => {
-    const run = toyRun(slot(1), WITH_IDENTITIES);
-    const steps = toySteps({ vault, keys }, run);
+    const run = buildToyRun(slot(1), WITH_IDENTITIES);
+    const steps = createToySteps({ vault, keys }, run);
     await steps.claim();
     await steps.capture();
     await steps.capture();

@@ -8,16 +8,23 @@ import { holdSet } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
-import { healthy, newKeys, toyCaptures, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
+import {
+  buildToyRun,
+  createToyCaptures,
+  createToySteps,
+  generateKeys,
+  healthy,
+  toyProtocol,
+} from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const at = (day: number, hour = 0) => new Date(Date.UTC(2026, 10, day, hour));
 const NOW = at(9);
 
 function world() {
   const clock = { now: () => NOW };
-  const rds = fakeRds(clock);
+  const rds = createFakeRds(clock);
   rds.addInstance('app-db');
   rds.addCluster('ledger-db');
   rds.world.course = () => () => ({ status: 'available' });
@@ -40,8 +47,8 @@ function world() {
 
 /** The application's database is an instance and the ledger's a cluster; a set holds references to their snapshots. */
 function snapshotSteps({ rds, vault }: ReturnType<typeof world>, slot: string, now: Date) {
-  const steps = toySteps({ vault, keys, now: () => now }, toyRun(slot, { reason: 'manual' }));
-  const toys = toyCaptures(vault, healthy, () => now);
+  const steps = createToySteps({ vault, keys, now: () => now }, buildToyRun(slot, { reason: 'manual' }));
+  const toys = createToyCaptures(vault, healthy, () => now);
   const finish = async (handle: string) => {
     const order = JSON.parse(handle) as CaptureOrder;
     await takeSnapshot(rds, order);

@@ -4,9 +4,16 @@ import { type ManagedVolumeSnapshot, VOLUME_FACT } from '../../../src/core/sets/
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { healthy, newKeys, toyCaptures, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import {
+  buildToyRun,
+  createToyCaptures,
+  createToySteps,
+  generateKeys,
+  healthy,
+  toyProtocol,
+} from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const at = (day: number) => new Date(Date.UTC(2026, 10, day));
 const clock = { now: () => at(9) };
 
@@ -22,8 +29,8 @@ function world() {
     return id;
   };
   const capture = async (day: number, hasEnd = true) => {
-    const steps = toySteps({ vault, keys, now: () => at(day) }, toyRun(`slot-${day}`, { reason: 'manual' }));
-    const toys = toyCaptures(vault, healthy, () => at(day));
+    const steps = createToySteps({ vault, keys, now: () => at(day) }, buildToyRun(`slot-${day}`, { reason: 'manual' }));
+    const toys = createToyCaptures(vault, healthy, () => at(day));
     const finish = async (handle: string) => {
       const order = JSON.parse(handle) as CaptureOrder;
       const captured = await toys.finish(handle);

@@ -4,15 +4,15 @@ import { holdSet } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const at = (day: number, hour: number) => new Date(Date.UTC(2026, 10, day, hour));
 
 /** Sets of `hours` on 1 November and on. */
 async function vaultWith(...times: Date[]): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (const time of times) await backupToy({ vault, keys, now: () => time }, toSlot(time));
+  for (const time of times) await runToyBackup({ vault, keys, now: () => time }, toSlot(time));
   return vault;
 }
 
@@ -103,7 +103,7 @@ describe('retention of a node', () => {
 
   test('deletes nothing on the word of a manifest that nobody trusted has signed', async () => {
     const vault = await vaultWith(at(1, 0));
-    await backupToy({ vault, keys: newKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
+    await runToyBackup({ vault, keys: generateKeys(), now: () => at(1, 4) }, 'forged', { reason: 'manual' });
     const plan = await planRetention(question(vault, 1));
     expect(plan.sets.map(({ set, keep }) => [set.seq, keep])).toEqual([
       [2, true],
@@ -112,13 +112,13 @@ describe('retention of a node', () => {
   });
 
   test('goes on after a lost key, and keeps what that key signed until it is known', async () => {
-    const lost = newKeys();
+    const lost = generateKeys();
     const vault = new MemoryVault();
-    for (const hour of [0, 4]) await backupToy({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));
+    for (const hour of [0, 4]) await runToyBackup({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));
     // One had expired by then.
     const earlier = { ...question(vault, 1), publicKeys: [lost.publicKey] };
     await applyRetention(await planRetention(earlier), { ...ports(vault), signer: lost.signer });
-    for (const hour of [8, 12]) await backupToy({ vault, keys, now: () => at(1, hour) }, toSlot(at(1, hour)));
+    for (const hour of [8, 12]) await runToyBackup({ vault, keys, now: () => at(1, hour) }, toSlot(at(1, hour)));
     const plan = await planRetention(question(vault, 1));
     expect(plan).toMatchObject({ damaged: [], unfinished: [] });
     expect((await applyRetention(plan, ports(vault))).expired).toEqual(['toy-1/3']);
@@ -134,7 +134,7 @@ describe('retention of a node', () => {
 
   test('sweeps what an attempt left behind a day ago, and keeps its receipts', async () => {
     const vault = await vaultWith(at(1, 0));
-    const steps = toySteps({ vault, keys, now: () => at(2, 0) }, toyRun('broken-off', { reason: 'manual' }));
+    const steps = createToySteps({ vault, keys, now: () => at(2, 0) }, buildToyRun('broken-off', { reason: 'manual' }));
     await steps.claim();
     await steps.capture();
     const left = () => [...vault.objects.keys()].filter((key) => key.includes('/broken-off/1/'));

@@ -9,10 +9,10 @@ import { readLatestLease } from '../../../src/vault/leases.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const SLOT = Slot.parse('2026-11-01T00:00:00Z');
-const keys = newKeys();
+const keys = generateKeys();
 
 async function setsIn(vault: MemoryVault) {
   const sets = [];
@@ -52,16 +52,16 @@ class DyingVault extends MemoryVault {
 describe('a slot', () => {
   test('run twice gives one set', async () => {
     const vault = new MemoryVault();
-    await backupToy({ vault, keys }, SLOT);
+    await runToyBackup({ vault, keys }, SLOT);
     const before = [...vault.objects.keys()];
-    expect(await backupToy({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/1' });
+    expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/1' });
     expect([...vault.objects.keys()]).toEqual(before);
   });
 
   test('run twenty times at the same moment gives one set', async () => {
     const vault = new MemoryVault();
     const runs = Array.from({ length: 20 }, async (_, n) => {
-      const steps = toySteps({ vault, keys }, toyRun(SLOT));
+      const steps = createToySteps({ vault, keys }, buildToyRun(SLOT));
       const claimed = await steps.claim(`holder-${n}`);
       if (claimed.outcome === 'taken') {
         await steps.capture(claimed.fence);
@@ -75,9 +75,9 @@ describe('a slot', () => {
 
   test('whose holder died is taken over at once with the next fence, and the dead one stops at its next effect', async () => {
     const vault = new MemoryVault();
-    const dead = toySteps({ vault, keys }, toyRun(SLOT));
+    const dead = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await dead.claim('dead')).toMatchObject({ outcome: 'taken', fence: 1 });
-    const next = toySteps({ vault, keys, holderGone: (holder) => holder === 'dead' }, toyRun(SLOT));
+    const next = createToySteps({ vault, keys, isHolderGone: (holder) => holder === 'dead' }, buildToyRun(SLOT));
     expect(await next.claim('next')).toMatchObject({ outcome: 'taken', fence: 2 });
     await expect(dead.capture(1)).rejects.toThrow(StaleFence);
     await expect(dead.seal(1)).rejects.toThrow(StaleFence);
@@ -88,19 +88,19 @@ describe('a slot', () => {
 
   test('that was sealed is known to be so when its leases are gone', async () => {
     const vault = new MemoryVault();
-    await backupToy({ vault, keys }, 'before');
-    await backupToy({ vault, keys }, SLOT);
+    await runToyBackup({ vault, keys }, 'before');
+    await runToyBackup({ vault, keys }, SLOT);
     forget(vault, SLOT);
-    expect(await backupToy({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
+    expect(await runToyBackup({ vault, keys }, SLOT)).toMatchObject({ outcome: 'sealed', fence: 1, set: 'toy-1/2' });
   });
 
   test('whose leases are gone is taken with a fence above all that lies there', async () => {
     const vault = new MemoryVault();
-    const first = toySteps({ vault, keys }, toyRun(SLOT));
+    const first = createToySteps({ vault, keys }, buildToyRun(SLOT));
     await first.claim('first');
     await first.capture();
     forget(vault, SLOT);
-    const next = toySteps({ vault, keys }, toyRun(SLOT));
+    const next = createToySteps({ vault, keys }, buildToyRun(SLOT));
     expect(await next.claim('next')).toMatchObject({ outcome: 'taken', fence: 2 });
     await next.capture(2);
     await next.seal(2);
@@ -109,8 +109,8 @@ describe('a slot', () => {
 
   test('does not believe a lease of another slot, or an older version of its own', async () => {
     const vault = new MemoryVault();
-    await backupToy({ vault, keys }, SLOT);
-    await backupToy({ vault, keys }, 'other');
+    await runToyBackup({ vault, keys }, SLOT);
+    await runToyBackup({ vault, keys }, 'other');
     for (const from of [getLeaseKey('toy-1', 'other', 2), getLeaseKey('toy-1', SLOT, 1)]) {
       vault.objects.set(getLeaseKey('toy-1', SLOT, 2), vault.objects.get(from) ?? new Uint8Array());
       await expect(readLatestLease(vault, 'toy-1', SLOT)).rejects.toThrow('moved or replayed');
@@ -122,16 +122,16 @@ describe('a slot', () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
     const world = { vault, keys, now: () => now };
-    await toySteps(world, toyRun(SLOT)).claim('one');
-    expect(await toySteps(world, toyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'running' });
+    await createToySteps(world, buildToyRun(SLOT)).claim('one');
+    expect(await createToySteps(world, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'running' });
     now = new Date('2026-11-01T00:15:00Z');
-    expect(await toySteps(world, toyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
+    expect(await createToySteps(world, buildToyRun(SLOT)).claim('two')).toMatchObject({ outcome: 'taken', fence: 2 });
   });
 
   test('keeps its lease while effects go on', async () => {
     const vault = new MemoryVault();
     let now = new Date('2026-11-01T00:00:00Z');
-    const steps = toySteps({ vault, keys, now: () => now }, toyRun(SLOT));
+    const steps = createToySteps({ vault, keys, now: () => now }, buildToyRun(SLOT));
     await steps.claim();
     now = new Date('2026-11-01T00:14:00Z');
     await steps.capture();
@@ -142,10 +142,10 @@ describe('a slot', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 5 }), async (deaths) => {
         const vault = new MemoryVault();
-        const holderGone = () => true;
+        const isHolderGone = () => true;
         for (const [n, calls] of deaths.entries()) {
-          const dying = { vault: new DyingVault(vault, calls), keys, holderGone };
-          const steps = toySteps(dying, toyRun(SLOT));
+          const dying = { vault: new DyingVault(vault, calls), keys, isHolderGone };
+          const steps = createToySteps(dying, buildToyRun(SLOT));
           try {
             const claimed = await steps.claim(`dying-${n}`);
             if (claimed.outcome !== 'taken') continue;
@@ -155,7 +155,7 @@ describe('a slot', () => {
             expect((error as Error).message).toBe('killed');
           }
         }
-        const last = toySteps({ vault, keys, holderGone }, toyRun(SLOT));
+        const last = createToySteps({ vault, keys, isHolderGone }, buildToyRun(SLOT));
         const claimed = await last.claim('last');
         if (claimed.outcome === 'taken') {
           await last.capture(claimed.fence);
@@ -175,12 +175,12 @@ describe('a slot', () => {
 
 describe('the guard', () => {
   const claimed = async () => {
-    const steps = toySteps({ vault: new MemoryVault(), keys }, toyRun(SLOT));
+    const steps = createToySteps({ vault: new MemoryVault(), keys }, buildToyRun(SLOT));
     await steps.claim();
-    const { waves } = await planWaves({ run: toyRun(SLOT), fence: Fence.parse(1) }, steps.ports);
+    const { waves } = await planWaves({ run: buildToyRun(SLOT), fence: Fence.parse(1) }, steps.ports);
     const ticket = waves[1]?.[0];
     if (ticket === undefined) throw new Error('the toy has two waves');
-    return { steps, ticket, components: toyRun(SLOT).components };
+    return { steps, ticket, components: buildToyRun(SLOT).components };
   };
 
   test('refuses to start a capture whose predecessor has not ended, even if the workflow asks for it', async () => {
@@ -198,7 +198,7 @@ describe('the guard', () => {
 describe('sealing', () => {
   test('of two slots at once gives one chain', async () => {
     const vault = new MemoryVault();
-    await Promise.all(Array.from({ length: 8 }, (_, n) => backupToy({ vault, keys }, `slot-${n}`)));
+    await Promise.all(Array.from({ length: 8 }, (_, n) => runToyBackup({ vault, keys }, `slot-${n}`)));
     expect((await setsIn(vault)).map(({ seq }) => seq)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
     expect(await status(vault)).toBe('proven');
   });
@@ -207,7 +207,7 @@ describe('sealing', () => {
     const vault = new MemoryVault();
     let hour = 0;
     const world = { vault, keys, now: () => new Date(Date.UTC(2026, 10, 1, 0, hour)) };
-    const steps = toySteps(world, toyRun(SLOT, { maxSpreadSeconds: 60 }));
+    const steps = createToySteps(world, buildToyRun(SLOT, { maxSpreadSeconds: 60 }));
     await steps.claim();
     const captures = steps.ports.captures;
     Object.assign(captures, {

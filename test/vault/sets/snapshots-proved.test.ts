@@ -6,19 +6,19 @@ import { type Evidence, evaluateInvariants, type Reading } from '../../../src/co
 import { verifySetContents } from '../../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
-import { snapshotCaptures } from '../../support/snapshots/sets.ts';
+import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');
 const REFERENCE = 'sets/toy-1/runs/slot/1/app.snapshot.json';
 let vault: MemoryVault;
 
 /** A set whose components lie in snapshots; `told` is what the end of a capture takes for its handle. */
 async function sealed(told = (handle: string) => handle, readings: Readonly<Record<string, Reading>> = {}) {
-  const run = toyRun('slot', { reason: 'manual' });
-  const steps = toySteps({ vault, keys, now }, run);
-  const captures = snapshotCaptures(vault, { ledger: 'cluster' }, now);
+  const run = buildToyRun('slot', { reason: 'manual' });
+  const steps = createToySteps({ vault, keys, now }, run);
+  const captures = createSnapshotCaptures(vault, { ledger: 'cluster' }, now);
   const ports = {
     ...steps.ports,
     captures: {
@@ -89,8 +89,8 @@ describe.each([
 describe('a set whose components share one snapshot', () => {
   const toApp = (handle: string) => JSON.stringify({ ...JSON.parse(handle), component: 'app', predecessors: [] });
   const positions = (app: number, ledger: number) => ({
-    app: reading('app', 'seen', app),
-    ledger: reading('ledger', 'end', ledger),
+    app: buildReading('app', 'seen', app),
+    ledger: buildReading('ledger', 'end', ledger),
   });
 
   test.each([false, true])('is proven by the positions that were read then (deep: %s)', async (deep) => {
@@ -122,7 +122,7 @@ describe('the verdict', () => {
   const dump = (component: string, counter: string, value: number) => ({
     component,
     role: component,
-    reading: reading(component, counter, value),
+    reading: buildReading(component, counter, value),
   });
   const snapshot = (component: string) => ({ component, role: component, inSnapshot: true });
   const verdict = (

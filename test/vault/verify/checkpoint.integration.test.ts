@@ -9,23 +9,23 @@ import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
-import { keptHere } from '../../support/checkpoints.ts';
-import { lie, type Objects } from '../../support/lies.ts';
-import { deliveryWorld } from '../../support/members/delivery-world.ts';
-import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { createMemoryCheckpoints } from '../../support/checkpoints.ts';
+import { forgeDocument, type Objects } from '../../support/lies.ts';
+import { createDeliveryFixture } from '../../support/members/delivery-world.ts';
+import { createToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const BOUNDS = { fewest: 1, alwaysProved: 2 };
 const DAY = 86_400;
 
 let publicKey: string;
 let vault: TimedVault;
-let checkpoints: ReturnType<typeof keptHere>;
+let checkpoints: ReturnType<typeof createMemoryCheckpoints>;
 
 /** Five runs with deliveries and proofs, a checkpoint, and two more. */
 beforeAll(async () => {
   publicKey = await unprovenSigner.publicKeyPem();
-  const world = deliveryWorld();
+  const world = createDeliveryFixture();
   const run = async (...texts: string[]) => {
     await world.history.seal(...texts.map((text) => Buffer.from(text)));
     await world.run();
@@ -41,7 +41,7 @@ beforeAll(async () => {
   await world.run({ objects: 6 });
   await world.act('bank-c', { what: 'leave' });
   for (const text of ['c', 'd', 'e']) await run(text);
-  checkpoints = keptHere();
+  checkpoints = createMemoryCheckpoints();
   await since(TimedVault.of(world.vault));
   expect(checkpoints.kept?.members.map(({ isAhead }) => isAhead)).toEqual([false, false, true]);
   for (const text of ['f', 'g']) await run(text);
@@ -103,7 +103,7 @@ describe('with a checkpoint', () => {
   const saying =
     <T extends object>(key: string, change: (value: T) => object) =>
     (objects: Objects) =>
-      lie<T>(objects, unprovenSigner, key, change);
+      forgeDocument<T>(objects, unprovenSigner, key, change);
   const receipt = (change: (value: DeliveryReceipt) => object) => saying(getDeliveryKey('bank-a', 7), change);
   const proof = (change: (value: ReadBack) => object) => saying(getProofKey('bank-a', 7), change);
 
@@ -138,9 +138,9 @@ describe('with a checkpoint', () => {
 });
 
 test('a set that has expired since then is held to its tombstone', async () => {
-  const world = { vault: new MemoryVault(), keys: newKeys() };
-  for (const slot of ['one', 'two', 'three', 'four']) await backupToy(world, slot);
-  const own = keptHere();
+  const world = { vault: new MemoryVault(), keys: generateKeys() };
+  for (const slot of ['one', 'two', 'three', 'four']) await runToyBackup(world, slot);
+  const own = createMemoryCheckpoints();
   const prove = (of: TimedVault) => {
     const named = { ...options(of, world.keys.publicKey), lookupProtocol: () => toyProtocol };
     return Promise.all([verifySinceCheckpoint(named, own, BOUNDS), verifyVault(named)]);
@@ -169,7 +169,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
 });
 
 describe('everything is read again', () => {
-  const isRead = async (change: Partial<ReturnType<typeof keptHere>>, key = publicKey) => {
+  const isRead = async (change: Partial<ReturnType<typeof createMemoryCheckpoints>>, key = publicKey) => {
     const own = { ...checkpoints, write: async () => {}, ...change };
     return (await verifySinceCheckpoint(options(vault, key), own, BOUNDS)).checkpoint === undefined;
   };
@@ -182,6 +182,6 @@ describe('everything is read again', () => {
   });
 
   test('if its signers are no longer trusted', async () => {
-    expect(await isRead({}, await newToySigner().publicKeyPem())).toBe(true);
+    expect(await isRead({}, await createToySigner().publicKeyPem())).toBe(true);
   });
 });

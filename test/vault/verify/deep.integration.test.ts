@@ -8,14 +8,14 @@ import { verifySet } from '../../../src/vault/sets/verify-set.ts';
 import { verifySetContents } from '../../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, healthy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { generateKeys, healthy, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const ARTIFACT = 'sets/toy-1/runs/slot/1/app.bin';
 
 async function oneSet(readings: Readonly<Record<'app' | 'ledger', Reading>> = healthy) {
   const vault = new MemoryVault();
-  await backupToy({ vault, keys }, 'slot', {}, readings);
+  await runToyBackup({ vault, keys }, 'slot', {}, readings);
   return vault;
 }
 

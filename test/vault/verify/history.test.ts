@@ -6,15 +6,15 @@ import { putSigned, readDocument } from '../../../src/vault/documents.ts';
 import { getChainManifestKey } from '../../../src/vault/layout.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { CHAIN_NODE, type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
-import { branch, grown } from '../../support/chain/toy-network.ts';
-import { newKeys } from '../../support/sets/toy-sets.ts';
+import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';
+import { generateKeys } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryWorld;
+let world: HistoryFixture;
 beforeAll(async () => {
-  world = await historyWorld(10);
+  world = await createHistoryFixture(10);
   await world.run('one');
-  world.node.chain = await grown(world.node.chain, 6, branch(6, 2));
+  world.node.chain = await extendChain(world.node.chain, 6, buildBranch(6, 2));
   await world.run('two');
   await world.run('three');
 });
@@ -45,7 +45,7 @@ describe('the history of a chain', () => {
 
   test('is unknown without a key, and refused under another one', async () => {
     expect((await prove(world.vault, { publicKeys: [] })).status).toBe('unknown');
-    const other = await prove(world.vault, { publicKeys: [newKeys().publicKey] });
+    const other = await prove(world.vault, { publicKeys: [generateKeys().publicKey] });
     expect(codes(other)).toContain('SIGNER_UNTRUSTED');
   });
 
@@ -93,7 +93,7 @@ describe('the history of a chain', () => {
   });
 
   test('with evidence of fewer validators than had to agree is violated', async () => {
-    const thin = await historyWorld(4, { rule: 2 });
+    const thin = await createHistoryFixture(4, { rule: 2 });
     await thin.run('one');
     const { vault, keys } = thin;
     const report = await verifyVault({
@@ -152,10 +152,10 @@ describe('the history of a chain', () => {
 
 /** As a bucket far away answers: how often the whole of a proof waited for it, one answer behind the other. */
 async function waits(runs: number): Promise<number> {
-  const far = await historyWorld(1);
+  const far = await createHistoryFixture(1);
   for (let run = 1; run <= runs; run += 1) {
     await far.run(`run-${run}`);
-    far.node.chain = await grown(far.node.chain, run, branch(run, 1));
+    far.node.chain = await extendChain(far.node.chain, run, buildBranch(run, 1));
   }
   const answerMs = 20;
   const pause = () => new Promise((resolve) => setTimeout(resolve, answerMs));

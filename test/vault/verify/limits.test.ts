@@ -5,15 +5,15 @@ import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
 import { getLightningKey, getManifestKey } from '../../../src/vault/layout.ts';
 import { type VerifyOptions, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
-import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
-import { lie } from '../../support/lies.ts';
-import { threeRuns } from '../../support/members/copy.ts';
-import { backupToy, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { forgeDocument } from '../../support/lies.ts';
+import { createThreeRunHistory } from '../../support/members/copy.ts';
+import { runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryWorld;
+let world: HistoryFixture;
 beforeAll(async () => {
-  world = await threeRuns();
-  for (const slot of ['one', 'two']) await backupToy(world, slot, { network: NetworkName.parse('acme') });
+  world = await createThreeRunHistory();
+  for (const slot of ['one', 'two']) await runToyBackup(world, slot, { network: NetworkName.parse('acme') });
 });
 
 async function limits(more: Partial<VerifyOptions> = {}) {
@@ -51,7 +51,7 @@ test('verify says what is only claimed', async () => {
 
 test('the snapshot of a volume is only claimed', async () => {
   const vault = TimedVault.of(world.vault);
-  await lie<Manifest>(vault.objects, world.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
+  await forgeDocument<Manifest>(vault.objects, world.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
     facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },
   }));
   expect((await limits({ vault })).claimed).toContain('VOLUMES');

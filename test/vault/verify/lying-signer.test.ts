@@ -18,18 +18,18 @@ import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
-import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
-import { keptHere } from '../../support/checkpoints.ts';
+import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
+import { createMemoryCheckpoints } from '../../support/checkpoints.ts';
 import { createTestContext } from '../../support/context.ts';
-import { lie, type Objects, valueAt } from '../../support/lies.ts';
-import { delivered, threeRuns } from '../../support/members/copy.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { forgeDocument, type Objects, parseStoredJson } from '../../support/lies.ts';
+import { createMemberCopy, createThreeRunHistory } from '../../support/members/copy.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
-let world: HistoryWorld;
+let world: HistoryFixture;
 beforeAll(async () => {
-  world = await threeRuns();
+  world = await createThreeRunHistory();
   const { vault, keys } = world;
-  await backupToy({ vault, keys }, 'slot', { network: NetworkName.parse('acme') });
+  await runToyBackup({ vault, keys }, 'slot', { network: NetworkName.parse('acme') });
   const at = Instant.parse('2026-11-01T00:00:00.000Z');
   for (const [folder, name] of [
     ['sets', 'toy-1'],
@@ -53,7 +53,7 @@ beforeAll(async () => {
 });
 
 /** Of the honest vault. */
-const checkpoints = keptHere();
+const checkpoints = createMemoryCheckpoints();
 const BOUNDS = { fewest: 1, alwaysProved: 1 };
 
 /**
@@ -104,7 +104,7 @@ const other = `0x${'7'.repeat(64)}`;
 const saying =
   <T extends object>(key: string, change: (value: T) => object) =>
   (objects: Objects) =>
-    lie<T>(objects, world.keys.signer, key, change);
+    forgeDocument<T>(objects, world.keys.signer, key, change);
 
 const evidence = (change: (value: Evidence) => object) => (value: { readonly evidence: Evidence }) => ({
   evidence: { ...value.evidence, ...change(value.evidence) },
@@ -115,7 +115,7 @@ const storing = (change: (blocks: Uint8Array[]) => Uint8Array[]) => async (objec
   const bytes = Buffer.concat(change(world.node.chain.blocks.slice(0, 4).map((block) => Uint8Array.from(block))));
   objects.set(getChainFileKey(CHAIN_NODE, FIRST), bytes);
   const { length } = bytes;
-  await lie<ChainRecord>(objects, world.keys.signer, record, ({ file }) => ({
+  await forgeDocument<ChainRecord>(objects, world.keys.signer, record, ({ file }) => ({
     file: { ...file, size: length, blockBytes: length, sha256: sha256(bytes) },
   }));
 };
@@ -181,7 +181,7 @@ const PIECE = 'sets/toy-1/pieces/slot/1/app-000001';
 
 /** Stores an artifact as one piece, and says how many bytes are in it. */
 const inPieces = (more: number, at: string) => async (objects: Objects) => {
-  const [artifact] = valueAt<EndReceipt>(objects, end).artifacts;
+  const [artifact] = parseStoredJson<EndReceipt>(objects, end).artifacts;
   if (artifact === undefined) throw new Error('the toy has no artifact');
   objects.set(at, objects.get(artifact.key) ?? Buffer.of());
   const list = { format: 'ledgerhold/pieces/1', recipients: '7'.repeat(64), pieces: [{ ...artifact, key: at }] };
@@ -190,10 +190,10 @@ const inPieces = (more: number, at: string) => async (objects: Objects) => {
   objects.set(key, bytes);
   const brief = { key, size: bytes.length, sha256: sha256(bytes) };
   const plain = { size: artifact.plain.size + more };
-  await lie<EndReceipt>(objects, world.keys.signer, end, () => ({
+  await forgeDocument<EndReceipt>(objects, world.keys.signer, end, () => ({
     artifacts: [{ ...artifact, ...brief, encodings: [], plain }],
   }));
-  await lie<Manifest>(objects, world.keys.signer, MANIFEST, ({ components }) => ({
+  await forgeDocument<Manifest>(objects, world.keys.signer, MANIFEST, ({ components }) => ({
     components: components.map((each) => (each.component === 'app' ? { ...each, artifacts: [brief] } : each)),
   }));
 };
@@ -207,14 +207,19 @@ const OF_SETS: readonly Lie[] = [
   [
     'an artifact of another component',
     async (objects) => {
-      const mine = valueAt<EndReceipt>(objects, end);
-      const theirs = valueAt<EndReceipt>(objects, end.replace('app', 'ledger'));
+      const mine = parseStoredJson<EndReceipt>(objects, end);
+      const theirs = parseStoredJson<EndReceipt>(objects, end.replace('app', 'ledger'));
       const { artifacts } = theirs;
       const brief = artifacts.map(({ key, size, sha256: digest }) => ({ key, size, sha256: digest }));
-      await lie(objects, world.keys.signer, end, () => ({ ...mine, artifacts }));
-      await lie<Manifest>(objects, world.keys.signer, 'sets/toy-1/manifests/00000001.json', ({ components }) => ({
-        components: components.map((each) => (each.component === 'app' ? { ...each, artifacts: brief } : each)),
-      }));
+      await forgeDocument(objects, world.keys.signer, end, () => ({ ...mine, artifacts }));
+      await forgeDocument<Manifest>(
+        objects,
+        world.keys.signer,
+        'sets/toy-1/manifests/00000001.json',
+        ({ components }) => ({
+          components: components.map((each) => (each.component === 'app' ? { ...each, artifacts: brief } : each)),
+        }),
+      );
     },
     'ARTIFACT_FOREIGN',
   ],
@@ -301,7 +306,7 @@ describe('what somebody with the signing key seals', () => {
 
   test.each(OF_A_CHAIN)('shows in the vault and at a member: %s', async (_, tell, code) => {
     const vault = await changed(tell);
-    for (const place of [vault, await delivered(vault)]) {
+    for (const place of [vault, await createMemberCopy(vault)]) {
       const report = await prove(place);
       expect([report.status, [...new Set(codes(report))]]).toEqual(['violated', [code]]);
     }
@@ -345,7 +350,7 @@ test('a node whose manifests and leases are gone is unknown while a drill names 
 test('a drill of another network is found', async () => {
   const vault = await changed((objects) => {
     const key = [...objects.keys()].find((each) => /^drills\/toy-1\/\d+\.json$/.test(each)) ?? '';
-    return lie(objects, world.keys.signer, key, () => ({ network: 'other' }));
+    return forgeDocument(objects, world.keys.signer, key, () => ({ network: 'other' }));
   });
   expect(codes(await prove(vault))).toEqual(['DRILL_WRONG']);
 });
@@ -356,7 +361,7 @@ test.each([
   ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
 ])('a tombstone %s', async (_, change, status) => {
   const vault = await changed(() => {});
-  const removed = valueAt<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
+  const removed = parseStoredJson<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
   await putSigned(vault, world.keys.signer, getTombstoneKey('toy-1', 1), {
     format: 'ledgerhold/tombstone/1',
     network: 'acme',
@@ -366,7 +371,7 @@ test.each([
     reasons: ['old'],
     removed,
     manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()),
-    signer: valueAt<Manifest>(vault.objects, MANIFEST).signer,
+    signer: parseStoredJson<Manifest>(vault.objects, MANIFEST).signer,
     ...change,
   });
   for (const { key } of removed) vault.objects.delete(key);
@@ -404,7 +409,7 @@ describe('the record of a restore', () => {
   });
 
   test('by a stranger is found, also with a checkpoint', async () => {
-    expect(await restored({}, newKeys().signer)).toEqual(['SIGNATURE_WRONG']);
+    expect(await restored({}, generateKeys().signer)).toEqual(['SIGNATURE_WRONG']);
   });
 });
 
@@ -429,6 +434,6 @@ describe('a vault of a newer format', () => {
     const report = await prove(vault);
     expect([report.status, codes(report)]).toEqual(['unknown', ['FORMAT_UNKNOWN']]);
     expect(report.chains).toMatchObject([{ status: 'proven' }]);
-    expect(valueAt(vault.objects, 'format.json')).toMatchObject({ format: 'ledgerhold/vault/1' });
+    expect(parseStoredJson(vault.objects, 'format.json')).toMatchObject({ format: 'ledgerhold/vault/1' });
   });
 });

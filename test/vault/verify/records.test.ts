@@ -2,17 +2,17 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
-import { valueAt } from '../../support/lies.ts';
-import { type VerbWorld, verbWorld } from '../../support/verb-ports.ts';
+import { parseStoredJson } from '../../support/lies.ts';
+import { type CommandFixture, createCommandFixture } from '../../support/verb-ports.ts';
 
 const DUMP = 'ledgers/splice/data-snapshots/v/1.dump';
 const RECORD = 'ledgers/splice/data-snapshots/v/1.json';
 const SEEN = 'ledgers/canton/rotations/v/slot.json';
 
 describe('verify reads what a ledger’s own commands keep', () => {
-  let world: VerbWorld;
+  let world: CommandFixture;
   beforeAll(async () => {
-    world = await verbWorld('splice');
+    world = await createCommandFixture('splice');
   });
   afterAll(async () => {
     await world[Symbol.asyncDispose]();
@@ -38,7 +38,7 @@ describe('verify reads what a ledger’s own commands keep', () => {
   }
 
   const edit = (key: string, change: object) => () =>
-    world.vault.objects.set(key, toCanonicalBytes({ ...valueAt<object>(world.vault.objects, key), ...change }));
+    world.vault.objects.set(key, toCanonicalBytes({ ...parseStoredJson<object>(world.vault.objects, key), ...change }));
 
   async function* bytes() {
     yield Buffer.alloc(5000, 'state');

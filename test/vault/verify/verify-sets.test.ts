@@ -6,14 +6,14 @@ import { getManifestKey } from '../../../src/vault/layout.ts';
 import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
 import { verifySets, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 test('the sets of some nodes are proved as with the whole vault, and read once', async () => {
   const memory = new MemoryVault();
-  const keys = newKeys();
+  const keys = generateKeys();
   await claimVaultFormat(memory, NetworkName.parse('toy-net'));
   for (const node of ['one', 'two', 'three'].map((each) => NodeName.parse(each))) {
-    for (const slot of ['first', 'second']) await backupToy({ vault: memory, keys }, slot, { node });
+    for (const slot of ['first', 'second']) await runToyBackup({ vault: memory, keys }, slot, { node });
   }
   await memory.remove(getManifestKey('two', 1));
   const read: string[] = [];

@@ -1,14 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { backupToy, type Keys, newKeys, reading, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { buildReading, generateKeys, type Keys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const lookupProtocol = () => toyProtocol;
 
 async function threeSets(): Promise<{ vault: MemoryVault; keys: Keys }> {
-  const world = { vault: new MemoryVault(), keys: newKeys() };
+  const world = { vault: new MemoryVault(), keys: generateKeys() };
   for (const slot of ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'])
-    await backupToy(world, slot);
+    await runToyBackup(world, slot);
   return world;
 }
 
@@ -41,13 +41,13 @@ describe('verify', () => {
 
   test('refuses signatures by a key that the given one does not vouch for', async () => {
     const { vault } = await threeSets();
-    const report = await prove(vault, newKeys());
+    const report = await prove(vault, generateKeys());
     expect(report.status).toBe('violated');
     expect(codes(report)).toContain('SIGNER_UNTRUSTED');
   });
 
   test('an empty vault proves nothing', async () => {
-    expect((await prove(new MemoryVault(), newKeys())).status).toBe('unknown');
+    expect((await prove(new MemoryVault(), generateKeys())).status).toBe('unknown');
   });
 
   test('finds a single flipped bit in every file of the vault, wherever it is', async () => {
@@ -127,17 +127,17 @@ describe('verify', () => {
   });
 
   test('a set sealed under reversed edges is refused by the order of the real protocol', async () => {
-    const world = { vault: new MemoryVault(), keys: newKeys() };
-    await backupToy({ ...world, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
+    const world = { vault: new MemoryVault(), keys: generateKeys() };
+    await runToyBackup({ ...world, protocol: { ...toyProtocol, order: [['ledger', 'app']], laws: [] } }, 'reversed');
     const report = await prove(world.vault, world.keys);
     expect(report.status).toBe('violated');
     expect(codes(report)).toEqual(expect.arrayContaining(['ORDER_VIOLATED', 'VERDICT_WRONG']));
   });
 
   test('positions that break the law are a violation, whatever the receipts say of the order', async () => {
-    const world = { vault: new MemoryVault(), keys: newKeys() };
-    const forked = { app: reading('app', 'seen', 8), ledger: reading('ledger', 'end', 7) };
-    await backupToy({ ...world, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
+    const world = { vault: new MemoryVault(), keys: generateKeys() };
+    const forked = { app: buildReading('app', 'seen', 8), ledger: buildReading('ledger', 'end', 7) };
+    await runToyBackup({ ...world, protocol: { ...toyProtocol, laws: [] } }, 'forked', {}, forked);
     const report = await prove(world.vault, world.keys);
     expect(report.status).toBe('violated');
     expect(codes(report)).toContain('POSITIONS_VIOLATED');

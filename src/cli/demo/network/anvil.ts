@@ -97,7 +97,7 @@ async function waitUntilReady(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let exitReason: string | undefined;
-  void program.ended.then(({ status, stderr: said }) => (exitReason = `it exited with ${status}: ${said}`));
+  void program.ended.then(({ status, stderr }) => (exitReason = `it exited with ${status}: ${stderr}`));
   let cause: unknown;
   for (let waited = 0; waited < READY_TIMEOUT_MS && exitReason === undefined; waited += POLL_INTERVAL_MS) {
     try {

@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
-import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
+import { MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import type { MemberResult } from '../../../features/members/member-result.ts';
@@ -78,7 +78,7 @@ function buildFaultRows({ member, state, check, fault, retry }: Member): string[
       ['', remedy],
     ]),
     // A reason from the operator needs no hint.
-    ...(state !== 'suspended' || fault?.name === SUSPENDED_BY_HAND
+    ...(state !== 'suspended' || fault?.name === MANUAL_SUSPENSION_FAULT
       ? []
       : [['', `After a check without errors: \`ledgerhold members resume ${member}\``]]),
     ...(retry === null

@@ -19,7 +19,8 @@ const hasDatabases = ({ components }: RestorePlan): boolean =>
   );
 
 export function formatNodePlan(result: NodePlanResult): string[] {
-  const { plan, names, file, misfits, network, passedOver, drill, full, now, until, approve, apply, preview } = result;
+  const { plan, names, file, conflicts, network, passedOver, drill, full, now, until, approve, apply, preview } =
+    result;
   const { set, sealedAt, manifest, accepted, components, deployment, loses, returns = [], after } = plan;
   const applies = components.some(({ target }) => target.kind !== 'file');
   const hasVolumes = components.some(({ target }) => target.kind === 'volume');
@@ -55,7 +56,7 @@ export function formatNodePlan(result: NodePlanResult): string[] {
     ]),
     ...formatList('Comes back by itself:', returns),
     ...formatList('It loses:', loses),
-    ...formatList(formatForkWarning(plan), misfits),
+    ...formatList(formatForkWarning(plan), conflicts),
     ...formatList(OTHER_NODES_TITLE, network?.aboutOthers ?? []),
     ...formatPreflight(plan.foreseen ?? [], 'after'),
     ...formatPreflight(plan.foreseen ?? [], 'before'),

@@ -1,5 +1,5 @@
 import { formatCount } from '../../../core/format-count.ts';
-import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
+import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
 import { formatRetention } from '../../../core/snapshots/budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
@@ -53,7 +53,7 @@ function formatNodePlan({ prepared, everySeconds, calls, logs, keep, retention, 
 
 /** Describes what `restore plan --at latest` loses of the databases that have an archived transaction log. */
 function describeLogLoss({ rds, pgBackRest }: NodeBackupPlan['logs']): string[] {
-  const behind = formatSeconds(LOG_BEHIND_SECONDS);
+  const behind = formatSeconds(RDS_LOG_LAG_SECONDS);
   return [
     ...(rds.length === 0 ? [] : [`about ${behind} of ${rds.join(', ')}, if RDS keeps automated backups`]),
     ...(pgBackRest.length === 0 ? [] : [`what pgBackRest has not archived yet of ${pgBackRest.join(', ')}`]),

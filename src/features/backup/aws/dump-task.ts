@@ -11,9 +11,9 @@ import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import { describeSource } from '../../../io/postgres/connection.ts';
 import { getProtocol } from '../../../protocols/step-protocols.ts';
 import { getRunPrefix } from '../../../vault/layout.ts';
-import { assertHeld, type LeasePorts } from '../../../vault/leases.ts';
+import { assertLeaseHeld, type LeasePorts } from '../../../vault/leases.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import { putResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
+import { writeDumpResult, writeHeartbeat } from '../../../vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/interrupted.ts';
 import type { CaptureControl } from '../capture/captures.ts';
@@ -57,15 +57,16 @@ export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Pr
 
 async function captureAndRecord(task: Task, signal: AbortSignal): Promise<void> {
   const { order, vault, clock } = task;
-  await assertHeld(task, order);
+  await assertLeaseHeld(task, order);
   await writeHeartbeat(vault, order, 1, clock.now(), 0);
   try {
     const captured = await withHeartbeat(task, signal, (watch) => dumpSource(task, watch));
     // The lease is checked again, so that a superseded attempt stores no result.
-    await assertHeld(task, order);
-    await putResult(vault, order, { status: 'captured', captured });
+    await assertLeaseHeld(task, order);
+    await writeDumpResult(vault, order, { status: 'captured', captured });
   } catch (error) {
-    if (!(error instanceof StaleFence)) await putResult(vault, order, { status: 'failed', ...toSafeError(error) });
+    if (!(error instanceof StaleFence))
+      await writeDumpResult(vault, order, { status: 'failed', ...toSafeError(error) });
     throw error;
   }
 }
@@ -122,7 +123,7 @@ async function writeHeartbeats(task: Task, finished: AbortSignal, bytes: () => n
     await setTimeout(order.heartbeatSeconds * 1000, undefined, { signal: finished }).catch(() => {});
     if (finished.aborted) return;
     try {
-      await assertHeld(task, order);
+      await assertLeaseHeld(task, order);
       await writeHeartbeat(vault, order, n, clock.now(), bytes());
       lastHeartbeatAt = clock.now().getTime();
       n += 1;
@@ -149,7 +150,7 @@ function parseTask(env: Environment, clock: Clock): Task {
   });
   const encryption = openKmsEncryption(requireVariable('ENVELOPE_KEY'));
   const inherited = Object.fromEntries(Object.entries(env).filter(([name]) => !PRIVATE_VARIABLES.test(name)));
-  return { order, vault, encryption, clock, env: inherited, holderGone: () => false };
+  return { order, vault, encryption, clock, env: inherited, isHolderGone: () => false };
 }
 
 function parseLockPolicy(text: string): LockPolicy {

@@ -55,7 +55,7 @@ export async function runChain(
   const ports = {
     vault,
     clock,
-    holderGone: isHolderDead,
+    isHolderGone: isHolderDead,
     signer: await openVaultSigner(ctx, vault),
     onBlocks,
     openChain: async () => source,
@@ -90,7 +90,7 @@ export async function readChainResult(
 async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
   if (!hasReachedFileLimit(manifest)) return 0;
   try {
-    return Math.max(0, (await source.height(signal)) - (manifest.head?.number ?? -1));
+    return Math.max(0, (await source.fetchHeight(signal)) - (manifest.head?.number ?? -1));
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

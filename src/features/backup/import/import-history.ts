@@ -20,7 +20,7 @@ import { sealHistory } from '../../../vault/chain/seal-history.ts';
 import { type Document, putDocument } from '../../../vault/documents.ts';
 import { claimVaultFormat } from '../../../vault/format.ts';
 import { getAgreementKey } from '../../../vault/layout.ts';
-import { assertHeld, claimSlotLease, endLease } from '../../../vault/leases.ts';
+import { assertLeaseHeld, claimSlotLease, endLease } from '../../../vault/leases.ts';
 import { getNode, openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -102,7 +102,7 @@ async function storeHistory(
 ): Promise<Pick<ImportedHistory, 'manifest' | 'records'>> {
   const { network } = ctx.config;
   const slot = Slot.parse(`import-${toSlot(ctx.clock.now())}`);
-  const ports = { vault, clock: ctx.clock, holderGone: isHolderDead };
+  const ports = { vault, clock: ctx.clock, isHolderGone: isHolderDead };
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
   const claimed = await claimSlotLease(ports, HISTORY, createHolderId(), run);
   if (claimed.outcome === 'running') throw createSlotRunningError(slot, claimed.lease.fence);
@@ -126,7 +126,7 @@ async function storeHistory(
     const records: Document<ChainRecord>[] = [];
     const target = { run, node, evidence, sealCheck: source.sealCheck, vault };
     for (const entry of entries) {
-      await assertHeld(ports, attempt);
+      await assertLeaseHeld(ports, attempt);
       records.push(await importBlockFile(ctx, entry, ctx.resolvePath(folder), target));
     }
     const manifest = await sealHistory(run, agreement, records, { ...ports, signer: await openSigner(ctx) });

@@ -7,7 +7,7 @@ export interface LightningdOption {
   readonly name: string;
   readonly value: string;
   /** The file and its line; undefined for the command line. */
-  readonly place: string | undefined;
+  readonly location: string | undefined;
 }
 
 export interface LightningdConfig {
@@ -93,9 +93,9 @@ async function readConfigFile(file: string, mustExist: boolean, depth = 0): Prom
   return options;
 }
 
-function parseOption(text: string, place?: string): LightningdOption {
+function parseOption(text: string, location?: string): LightningdOption {
   const [, name = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(text) ?? [];
-  return { name, value: value.trimEnd(), place };
+  return { name, value: value.trimEnd(), location };
 }
 
 /** Accepts `--name=value` and `--name value`. */

@@ -40,16 +40,16 @@ export async function runPrecheck(config: LightningdConfig, env: PluginStart['en
   return { problems: [...problems, ...compared.problems], open: compared.open, nodeId };
 }
 
-const describeOptionSource = ({ place }: LightningdOption): string => place ?? 'the command line';
+const describeOptionSource = ({ location }: LightningdOption): string => location ?? 'the command line';
 
 /**
  * Whether the `clear-plugins` option at index `at` may remove our plugin: it removes all plugins listed before it.
  * lightningd versions differ in whether they read the command line before the config files.
  */
 function mayClearPlugin(options: readonly LightningdOption[], at: number): boolean {
-  const isGiven = options[at]?.place === undefined;
-  const survivesClear = ({ name, place }: LightningdOption, own: number) =>
-    name === 'important-plugin' && own > at && (place === undefined) === isGiven;
+  const isGiven = options[at]?.location === undefined;
+  const survivesClear = ({ name, location }: LightningdOption, own: number) =>
+    name === 'important-plugin' && own > at && (location === undefined) === isGiven;
   return !options.some((option, own) => isLedgerholdPlugin(option) && survivesClear(option, own));
 }
 

@@ -16,7 +16,7 @@ export class Writers {
 
   /** Resolves when this is the node's only writer. Rejects with `WriteRefused` while another one is alive. */
   admit(writer: Writer, node: ReplicatedNode): Promise<void> {
-    const turn = (this.#admissionQueues.get(node) ?? Promise.resolve()).then(async () => {
+    const admission = (this.#admissionQueues.get(node) ?? Promise.resolve()).then(async () => {
       const present = this.#present.get(node);
       if (present !== undefined && (await present.isAlive()))
         throw new WriteRefused(
@@ -28,9 +28,9 @@ export class Writers {
     });
     this.#admissionQueues.set(
       node,
-      turn.catch(() => undefined),
+      admission.catch(() => undefined),
     );
-    return turn;
+    return admission;
   }
 
   isConnected(node: ReplicatedNode): boolean {

@@ -12,7 +12,7 @@ import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
-import { listManifestSeqs, readManifest, toAttestedPosition } from '../../../vault/manifests.ts';
+import { listManifestSeqs, readManifest, toRecordedPosition } from '../../../vault/manifests.ts';
 import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { assertNotTooOld } from './age.ts';
 import {
@@ -217,7 +217,7 @@ const listUnplannedReadings = ({ components }: RestorePlan, { manifest, proof }:
   manifest.value.components
     .filter(({ component }) => !components.some((planned) => planned.component === component))
     .map((part) => {
-      const found = toAttestedPosition(part, proof.receipts.get(part.component)?.end?.value);
+      const found = toRecordedPosition(part, proof.receipts.get(part.component)?.end?.value);
       return { ...found, attested: found.reading };
     });
 

@@ -2,7 +2,7 @@ import { defineError } from '../../../core/errors.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
-import { GIVE_ALL_KEYS } from '../../../vault/trust.ts';
+import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.ts';
 import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
 
 /** Nobody has confirmed that the node is stopped. */
@@ -90,7 +90,7 @@ export const SetNotSound = defineError('SetNotSound', 'violation', (set: string,
 /** The only violation is that an unknown key has signed. */
 export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: string, why: string) => [
   `${what} cannot be verified: ${why}`,
-  GIVE_ALL_KEYS,
+  UNKNOWN_SIGNER_REMEDY,
 ]);
 
 /** Throws `SignerUnknown` if every violation is a signature by an unknown key. */

@@ -67,13 +67,13 @@ export const describeByteCheck = (full: boolean): Json<typeof NodePlanJson>['byt
   full ? 'proved' : 'not read; apply proves them while it restores';
 
 function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {
-  const { plan, file, misfits, network, passedOver, drill, full, approve, apply, until, runbook: page } = result;
+  const { plan, file, conflicts, network, passedOver, drill, full, approve, apply, until, runbook: page } = result;
   return {
     file,
     set: plan.set,
     manifest: plan.manifest,
     bytes: describeByteCheck(full),
-    misfits,
+    misfits: conflicts,
     ...(network && { otherNodes: network.otherNodes, outside: network.outside }),
     passedOver,
     plan,

@@ -3,7 +3,6 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
-  APART_SECONDS,
   assertClockMatchesRds,
   assertClockSkewWithinMargin,
   type ClockRange,
@@ -13,6 +12,7 @@ import {
   LogMissing,
   type LogWindow,
   type Point,
+  SOURCE_MARGIN_SECONDS,
 } from '../../../core/restore/points.ts';
 import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
@@ -57,7 +57,7 @@ interface Log extends Omit<Logged, 'role'> {
  */
 export async function resolveRestorePoints(
   ctx: Context,
-  { at = 'latest', apart = APART_SECONDS }: PointOptions,
+  { at = 'latest', apart = SOURCE_MARGIN_SECONDS }: PointOptions,
   parts: readonly ConfiguredPart[],
   invariants: readonly Invariant[],
 ): Promise<Points> {

@@ -2,7 +2,7 @@ import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ChainRecord } from '../../../core/chain/chain.ts';
-import type { Shipment } from '../../../core/cost/member-calls.ts';
+import type { DeliveryVolume } from '../../../core/cost/member-calls.ts';
 import { estimateMemberCost, type MemberCost } from '../../../core/cost/member-cost.ts';
 import { MONTH_SECONDS } from '../../../core/cost/month.ts';
 import { getRegionPrices, type Prices } from '../../../core/cost/prices.ts';
@@ -30,11 +30,11 @@ interface Bucket {
 }
 
 /** Objects to deliver to a member. `fileBytes` is the part of `bytes` that is chain files. */
-interface SizedShipment extends Shipment {
+interface SizedShipment extends DeliveryVolume {
   readonly fileBytes: number;
 }
 
-const EMPTY_SHIPMENT: Shipment = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
+const EMPTY_SHIPMENT: DeliveryVolume = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
 
 /** Estimates the backfill and monthly cost of each member with a bucket on AWS. Reads only names and sizes. */
 export async function estimateMemberCosts(
@@ -48,7 +48,7 @@ export async function estimateMemberCosts(
   const chains = new Map<string, Awaited<ReturnType<typeof measureChain>>>();
   for (const node of known) chains.set(node, await measureChain(vault, node));
   return buckets.map(({ member, region: bucketRegion, ownKey, reads, chains: wanted, chainFiles }) => {
-    const toDelivered = chainFiles ? (sized: SizedShipment): Shipment => sized : withoutFiles;
+    const toDelivered = chainFiles ? (sized: SizedShipment): DeliveryVolume => sized : withoutFiles;
     const subscribed = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
     const countMonthlyRuns = (node: string) => MONTH_SECONDS / (getChainIntervals(config).get(node) ?? Infinity);
     const runsAMonth = subscribed.reduce((sum, [node]) => sum + countMonthlyRuns(node), 0);
@@ -145,7 +145,7 @@ export async function measureChain(
   return { history, newest: { manifests: 1, records: files, files, objects: 2 * files + 3, bytes, fileBytes } };
 }
 
-const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: SizedShipment): Shipment => ({
+const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: SizedShipment): DeliveryVolume => ({
   manifests,
   records,
   files: 0,
@@ -153,7 +153,7 @@ const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: 
   bytes: bytes - fileBytes,
 });
 
-const scaleShipment = ({ manifests, records, files, objects, bytes }: Shipment, by: number): Shipment => ({
+const scaleShipment = ({ manifests, records, files, objects, bytes }: DeliveryVolume, by: number): DeliveryVolume => ({
   manifests: manifests * by,
   records: records * by,
   files: files * by,
@@ -161,7 +161,7 @@ const scaleShipment = ({ manifests, records, files, objects, bytes }: Shipment, 
   bytes: bytes * by,
 });
 
-const sumShipments = (all: readonly Shipment[]): Shipment =>
+const sumShipments = (all: readonly DeliveryVolume[]): DeliveryVolume =>
   all.reduce(
     (sum, { manifests, records, files, objects, bytes }) => ({
       manifests: sum.manifests + manifests,

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { FileCompression } from '../../../core/chain/chain.ts';
-import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
+import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
 import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
 import { CostJson, toCostJson } from '../cost/json.ts';
@@ -80,7 +80,7 @@ function toNodePlanJson(nodePlan: NodeBackupPlan): Json<typeof NodePlanJson> {
     protocol: node.protocol,
     everySeconds,
     rpoSeconds: everySeconds,
-    ...(logs.rds.length > 0 && { rpoByLogSeconds: LOG_BEHIND_SECONDS }),
+    ...(logs.rds.length > 0 && { rpoByLogSeconds: RDS_LOG_LAG_SECONDS }),
     waves: plan.waves,
     order: plan.order,
     reasons: plan.reasons,

@@ -1,9 +1,9 @@
 import { getSignatureKey } from '../../../vault/layout.ts';
 import type { StoredSet } from '../../../vault/manifests.ts';
-import { checkSigned, loadTrustedKeys } from '../../../vault/trust.ts';
+import { checkTrustedSignature, loadTrustedKeys } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
-export type SignatureStatus = Awaited<ReturnType<typeof checkSigned>>;
+export type SignatureStatus = Awaited<ReturnType<typeof checkTrustedSignature>>;
 
 /** Checks the signature of each set's manifest, by set id. Undefined unless the caller gave public keys explicitly. */
 export async function checkSetSignatures(
@@ -16,7 +16,9 @@ export async function checkSetSignatures(
   const signatures = new Map<string, SignatureStatus>();
   for (const { id, manifest } of sets) {
     const { key, bytes, value } = manifest;
-    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+    const signature = await checkTrustedSignature(vault, trust, value.signer, bytes, (digest) =>
+      getSignatureKey(key, digest),
+    );
     signatures.set(id, signature);
   }
   return signatures;

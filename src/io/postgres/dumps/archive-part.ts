@@ -66,13 +66,13 @@ const getHeadEnd = ({ count, entries }: ArchiveHead): number => entries.at(-1)?.
 
 function encodeHead({ count }: ArchiveHead, bytes: Buffer, entries: readonly SelectedEntry[]): Buffer {
   const slice = ({ start, end }: Span) => bytes.subarray(start, end);
-  const written = entries.flatMap(({ entry: { at }, sql, sqlPrefix: first = '', defaultTablespace }) => {
+  const written = entries.flatMap(({ entry: { at }, sql, sqlPrefix = '', defaultTablespace }) => {
     const sqlStart = at.sql.start + INTEGER_BYTES;
     const text =
-      sql === undefined ? [Buffer.from(first), slice({ start: sqlStart, end: at.sql.end })] : [Buffer.from(sql)];
+      sql === undefined ? [Buffer.from(sqlPrefix), slice({ start: sqlStart, end: at.sql.end })] : [Buffer.from(sql)];
     return [
       slice({ start: at.start, end: at.sql.start }),
-      ...(sql === undefined && first === '' ? [slice(at.sql)] : [encodeTextField(text)]),
+      ...(sql === undefined && sqlPrefix === '' ? [slice(at.sql)] : [encodeTextField(text)]),
       slice({ start: at.sql.end, end: at.tablespace.start }),
       defaultTablespace === true ? encodeTextField([]) : slice(at.tablespace),
       slice({ start: at.tablespace.end, end: at.end }),

@@ -89,14 +89,14 @@ async function* decompressXz(path: string, environment: NodeJS.ProcessEnv): Asyn
   try {
     xz.stdin.end();
     for await (const chunk of xz.stdout) yield chunk as Buffer;
-    const { status, stderr: said } = await xz.ended;
+    const { status, stderr } = await xz.ended;
     if (status === 127) {
       throw new UnsupportedDump(
         'it is compressed by xz, which is not installed here',
         'Install `xz`, then run it again.',
       );
     }
-    if (status !== 0) throw new CompressionDamaged(said);
+    if (status !== 0) throw new CompressionDamaged(stderr);
   } finally {
     await xz.stop();
   }

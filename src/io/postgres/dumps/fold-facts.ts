@@ -87,8 +87,8 @@ const acceptsTableRows = ({ sources, shape }: Fold, key: string): boolean =>
 export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
   max === undefined ? columns : [...columns, max];
 
-const findMissingColumn = ({ queriedColumns: asked, shape }: Fold): string | undefined =>
-  asked.find((name) => !shape.columns.includes(name));
+const findMissingColumn = ({ queriedColumns, shape }: Fold): string | undefined =>
+  queriedColumns.find((name) => !shape.columns.includes(name));
 
 function createFoldSink(folds: readonly Fold[], columns: readonly string[]): RowSink {
   const fed = folds.map((fold) => ({

@@ -29,25 +29,25 @@ interface DumpTool {
  */
 export async function findDumpTool(
   connection: Connection,
-  serverVersion: string,
+  queryServerVersion: string,
   options: ToolOptions,
 ): Promise<DumpTool> {
-  const server = parseMajorVersion(serverVersion);
+  const server = parseMajorVersion(queryServerVersion);
   if (connection.via.length > 0) {
     const version = await queryVersionViaCommand('pg_dump', connection, options);
     if (parseMajorVersion(version) < server)
-      throw createToolTooOldError(version, serverVersion, `\`${connection.via.join(' ')}\``);
+      throw createToolTooOldError(version, queryServerVersion, `\`${connection.via.join(' ')}\``);
     return { version, connection };
   }
   const found = await listToolFolders(['pg_dump'], connection.tools, options.environment);
-  const { version, folder } = selectDumpTools(found, connection.tools, serverVersion);
+  const { version, folder } = selectDumpTools(found, connection.tools, queryServerVersion);
   return { version, connection: { ...connection, tools: folder } };
 }
 
 /** Rejects like `findDumpTool`. Ignores a server that does not answer, because the capture tries again later. */
 export async function checkDumpTool(source: PostgresSource, options: ToolOptions): Promise<void> {
   const connection = parseConnection(source);
-  const version = await serverVersion(connection, options).catch((error: unknown) => {
+  const version = await queryServerVersion(connection, options).catch((error: unknown) => {
     if (error instanceof CaptureFailed) return undefined;
     throw error;
   });
@@ -55,7 +55,7 @@ export async function checkDumpTool(source: PostgresSource, options: ToolOptions
 }
 
 /** Resolves to a text such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
-export async function serverVersion(connection: Connection, options: ToolOptions): Promise<string> {
+export async function queryServerVersion(connection: Connection, options: ToolOptions): Promise<string> {
   const session = await openSession(connection, options);
   try {
     return await queryValue(session, "SELECT current_setting('server_version')");
@@ -68,14 +68,14 @@ export async function serverVersion(connection: Connection, options: ToolOptions
 export function selectDumpTools(
   found: readonly ToolFolder[],
   given: string | undefined,
-  serverVersion: string,
+  queryServerVersion: string,
 ): ToolFolder {
-  const server = parseMajorVersion(serverVersion);
+  const server = parseMajorVersion(queryServerVersion);
   const candidates = given === undefined ? found : found.filter(({ folder }) => folder === given);
   const [best] = candidates.filter(({ major }) => major >= server).toSorted((a, b) => a.major - b.major);
   if (best !== undefined) return best;
   const [newest] = candidates.toSorted((a, b) => b.major - a.major);
-  if (newest !== undefined) throw createToolTooOldError(newest.version, serverVersion, newest.folder);
+  if (newest !== undefined) throw createToolTooOldError(newest.version, queryServerVersion, newest.folder);
   throw new NoPostgresTools(
     `there is no pg_dump ${given === undefined ? 'on this machine' : `in ${given}`}`,
     formatInstallRemedy(server),

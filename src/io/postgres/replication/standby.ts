@@ -20,14 +20,14 @@ export async function readStandby<T>(
   source: PostgresSource,
   upTo: string | undefined,
   options: ToolOptions,
-  work: (ask: QueryFacts) => Promise<T>,
-): Promise<{ readonly state: StandbyState; readonly said: T }> {
+  work: (queryFacts: QueryFacts) => Promise<T>,
+): Promise<{ readonly state: StandbyState; readonly result: T }> {
   const session = await openSession(parseConnection(source), options);
   try {
     // Read the state first, so that the snapshot includes everything that the state reports as replayed.
     const state = await queryStandbyState(session, upTo);
     await beginSnapshot(session);
-    return { state, said: await work(createFactsQuerier(session)) };
+    return { state, result: await work(createFactsQuerier(session)) };
   } finally {
     await session.close();
   }

@@ -59,10 +59,10 @@ const parseRow = (line: string): SqlRow =>
 
 async function readPsqlFailure(psql: Program, connection: Connection) {
   await psql.stop();
-  const { stderr: said, status } = await psql.ended;
-  const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(said)?.[1];
-  const message = said === '' ? `psql exited with status ${status}` : said;
+  const { stderr, status } = await psql.ended;
+  const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(stderr)?.[1];
+  const message = stderr === '' ? `psql exited with status ${status}` : stderr;
   if (code === undefined) return classifyFailure(message, connection);
-  const serverMessage = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(said)?.[1] ?? said;
+  const serverMessage = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(stderr)?.[1] ?? stderr;
   return classifyFailure(message, connection, { code, cause: Object.assign(new Error(serverMessage), { code }) });
 }

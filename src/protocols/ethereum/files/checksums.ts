@@ -87,8 +87,8 @@ function findFolderProblems(
 ): HistoryProblem[] {
   const names = lists.map(({ name }) => name).join(', ');
   const listed = new Set(lists.flatMap(({ sums }) => sums));
-  const unlisted = files.filter(({ sums: [whole = '', ...pieces] }) => {
-    return !listed.has(whole) && !(pieces.length > 0 && pieces.every((chunk) => listed.has(chunk)));
+  const unlisted = files.filter(({ sums: [fileSum = '', ...partSums] }) => {
+    return !listed.has(fileSum) && !(partSums.length > 0 && partSums.every((chunk) => listed.has(chunk)));
   });
   const present = new Set(files.flatMap(({ sums }) => sums));
   // An unlisted file may be a listed file whose content changed, so it is not also counted as missing.

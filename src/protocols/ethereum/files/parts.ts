@@ -17,7 +17,7 @@ export interface InputFile {
   /** Display name. For a split file, the common prefix of the parts' names. */
   readonly name: string;
   /** The path of the file, or of each part in order. */
-  readonly pieces: readonly string[];
+  readonly paths: readonly string[];
 }
 
 /** One stream of blocks in an input file: the entire file, or one entry of a tar archive. */
@@ -171,10 +171,10 @@ async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenera
  * Returns the file's checksum list, or undefined if the file contains blocks, of which only the start is read. Rejects
  * with `OtherForm` if the decompressed content is neither.
  */
-export async function tryReadChecksumFile({ name, pieces }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
-  for (const path of pieces) await assertReadable(path, name);
+export async function tryReadChecksumFile({ name, paths }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
+  for (const path of paths) await assertReadable(path, name);
   for await (const part of readFileParts(
-    concatStreams(pieces.map((path) => readStoredBytes(path, () => {}))),
+    concatStreams(paths.map((path) => readStoredBytes(path, () => {}))),
     name,
     keccak,
   )) {

@@ -14,7 +14,7 @@ export async function groupSplitFiles(
   names: readonly string[],
   resolvePath: (name: string) => string,
 ): Promise<readonly InputFile[]> {
-  const toSingleFile = (name: string): InputFile => ({ name, pieces: [resolvePath(name)] });
+  const toSingleFile = (name: string): InputFile => ({ name, paths: [resolvePath(name)] });
   const byBaseName = Map.groupBy(names, (name) => SPLIT_PART_NAME.exec(name)?.[1]);
   const given = (byBaseName.get(undefined) ?? []).map(toSingleFile);
   byBaseName.delete(undefined);
@@ -22,18 +22,18 @@ export async function groupSplitFiles(
     const [first = '', ...others] = all.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
     const begin = await Promise.all(others.map((name) => hasFileSignature(resolvePath(name), name)));
     if (begin.every(Boolean)) given.push(...all.map(toSingleFile));
-    else given.push({ name: baseName, pieces: [first, ...others].map(resolvePath) });
+    else given.push({ name: baseName, paths: [first, ...others].map(resolvePath) });
   }
   return given;
 }
 
 /** Throws `OtherForm` if a damaged file is named like a part of a split file, because the split explains the damage. */
 export function assertNoPartialSplitFile(reports: readonly ChainFileReport[]): void {
-  const piece = reports.find(
+  const splitPart = reports.find(
     ({ file, problems }) =>
       SPLIT_PART_NAME.test(file) &&
       problems.some(({ error }) => error === 'ChainFileDamaged' || error === 'CompressionDamaged'),
   );
-  if (piece === undefined) return;
-  throw new OtherForm(piece.file, { is: 'one of several pieces of a file', remedy: 'Give all of its pieces.' });
+  if (splitPart === undefined) return;
+  throw new OtherForm(splitPart.file, { is: 'one of several pieces of a file', remedy: 'Give all of its pieces.' });
 }

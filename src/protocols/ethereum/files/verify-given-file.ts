@@ -15,7 +15,7 @@ export interface InputFileOptions extends VerifyFileOptions {
  * list for its entries.
  */
 export async function verifyInputFile(
-  { name: given, pieces }: InputFile,
+  { name: given, paths }: InputFile,
   { keccak, rule, seals: newSeals, onRead = () => {}, hash }: InputFileOptions,
 ): Promise<ChainFileReport[]> {
   const reports: ChainFileReport[] = [];
@@ -23,26 +23,26 @@ export async function verifyInputFile(
   const files: HashedFile[] = [];
   const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) =>
     hash ? withSha256(bytes) : { bytes, sha256: () => undefined };
-  const stored = pieces.map((piece) => withOptionalHash(readStoredBytes(piece, onRead)));
+  const stored = paths.map((path) => withOptionalHash(readStoredBytes(path, onRead)));
   const [first] = stored;
-  const whole =
+  const joined =
     first !== undefined && stored.length === 1
       ? first
       : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
-  for await (const part of readFileParts(whole.bytes, given, keccak)) {
+  for await (const part of readFileParts(joined.bytes, given, keccak)) {
     if ('sums' in part) {
       lists.push(part);
       continue;
     }
     const seals = newSeals?.();
-    const verifier = createBlockVerifier(keccak, rule, seals?.block);
+    const verifier = createBlockVerifier(keccak, rule, seals?.readBlock);
     const bytes = await verifyStream(part.blocks, verifier);
     const { name, compression } = part;
-    reports.push({ file: name, compression, bytes, ...verifier.report(), ...(seals && { seals: seals.spans() }) });
+    reports.push({ file: name, compression, bytes, ...verifier.report(), ...(seals && { seals: seals.getSpans() }) });
     files.push({ name, sums: collectChecksums(part) });
   }
   const problemsByFile = Map.groupBy(findChecksumProblems(lists, files), (problem) => problem.file);
-  const sums = collectChecksums(whole, ...(stored.length === 1 ? [] : stored));
+  const sums = collectChecksums(joined, ...(stored.length === 1 ? [] : stored));
   return reports.map((report) => ({
     ...report,
     problems: [

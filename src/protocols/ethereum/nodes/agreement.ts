@@ -37,7 +37,7 @@ const MAX_ROUNDS = 40;
  * `NodeBehind` if the monitor has no block `lowest`.
  */
 export async function findAgreedBlock(lowest: number, highest: number, props: AgreementProps): Promise<Evidence> {
-  const { monitor, signal, maxLookback: mostBack = 10_000, confirmations = 0 } = props;
+  const { monitor, signal, maxLookback = 10_000, confirmations = 0 } = props;
   const head = await monitor.fetchHead(signal);
   const height = await fetchConfirmedHeight(head, monitor, confirmations, signal);
   if (head < lowest) {
@@ -45,7 +45,7 @@ export async function findAgreedBlock(lowest: number, highest: number, props: Ag
     throw new NodeBehind(`${monitor.name} is at block ${head}, but the history ends with block ${lowest}`, remedy);
   }
   const top = Math.max(lowest, Math.min(height, highest));
-  const bottom = Math.max(lowest, top - mostBack);
+  const bottom = Math.max(lowest, top - maxLookback);
   const poll = await createValidatorPoll(props, bottom);
   let good = await findAgreementBelowTop(top, bottom, poll);
   if (good === undefined) throw createStalledError(poll, bottom);
@@ -108,8 +108,8 @@ async function createValidatorPoll(props: AgreementProps, bottom: number): Promi
         throw createStalledError({ getLastAnswers: () => [...last.values()] }, bottom);
       const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
-      const asked = validators.filter(({ name }) => !excluded.has(name));
-      const answers = await queryValidators(asked, { number, hash }, props);
+      const included = validators.filter(({ name }) => !excluded.has(name));
+      const answers = await queryValidators(included, { number, hash }, props);
       for (const answer of answers) {
         last.set(answer.validator, answer);
         if (answer.outcome === 'silent') excluded.set(answer.validator, answer);

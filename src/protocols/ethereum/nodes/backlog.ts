@@ -24,7 +24,7 @@ export async function findAgreedEndAndBacklog(
 ): Promise<{ readonly evidence: Evidence; readonly backlog?: Backlog }> {
   const { monitor } = source;
   let evidence = await source.agree(lowest, highest, signal);
-  const height = await source.height(signal);
+  const height = await source.fetchHeight(signal);
   const target = Math.min(height, highest);
   // Use only the heads of agreeing validators: blocks on another branch are not part of the chain.
   const agreeing = evidence.answers.filter(({ outcome }) => outcome === 'agrees').map(({ validator }) => validator);

@@ -1,6 +1,6 @@
 /** Adapts the number of blocks per request to the response sizes and to rejected requests. */
 export interface BatchSizer {
-  next(): number;
+  getNextSize(): number;
   /** Records that `items` blocks arrived in a response of `bytes` bytes. */
   recordSuccess(items: number, bytes: number): void;
   /** Records that a request for `items` blocks was rejected as too large. */
@@ -22,7 +22,7 @@ export function createBatchSizer(budget = TARGET_RESPONSE_BYTES): BatchSizer {
   let retryAfter = 1;
   let responses = 0;
   return {
-    next: () => Math.max(1, Math.min(limit, perItem === 0 ? limit : Math.floor(budget / perItem))),
+    getNextSize: () => Math.max(1, Math.min(limit, perItem === 0 ? limit : Math.floor(budget / perItem))),
     recordSuccess(items, bytes) {
       // The size estimate rises immediately but falls gradually, because the next blocks may be large again.
       perItem = Math.max(bytes / items, perItem * 0.75);

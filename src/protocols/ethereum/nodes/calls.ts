@@ -8,7 +8,7 @@ import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 export interface NodeConnection {
   readonly name: string;
   readonly rpc: JsonRpc;
-  readonly patience: RetryTiming;
+  readonly retryTiming: RetryTiming;
 }
 
 /** Sends the calls as a batch, and halves it if the node cannot answer it in full. Retries transient failures. */
@@ -18,7 +18,7 @@ export async function callAll(
   signal: AbortSignal,
 ): Promise<readonly RpcOutcome[]> {
   if (calls.length === 0) return [];
-  const batch = await withNetworkRetry(node.patience, signal, () => sendBatch(node, calls, signal));
+  const batch = await withNetworkRetry(node.retryTiming, signal, () => sendBatch(node, calls, signal));
   if (batch.kind === 'answers' && batch.outcomes.every((outcome) => outcome !== undefined)) return batch.outcomes;
   const [only] = calls;
   if (calls.length === 1) throw new NotJsonRpc(node.name, `it does not answer ${only?.method}`);

@@ -54,7 +54,7 @@ export const RPC_BODY_BYTES = 24 << 20;
 
 /** Makes no network call. The first request for blocks detects which RPC method returns them. */
 export function openChainNode(settings: ChainNodeSettings): ChainNode {
-  const node: NodeConnection = { name: settings.name, rpc: createJsonRpcClient(settings), patience: settings };
+  const node: NodeConnection = { name: settings.name, rpc: createJsonRpcClient(settings), retryTiming: settings };
   let source: BlockSource | undefined;
   return {
     name: settings.name,

@@ -16,7 +16,7 @@ export interface ChainSource {
   /** Creates a check of the validators' signatures for each new file. Absent if the genesis is unknown. */
   readonly sealCheck?: () => SealCheck;
   /** The number of the newest block that a run may export now, if the validators agree. */
-  height(signal?: AbortSignal): Promise<number>;
+  fetchHeight(signal?: AbortSignal): Promise<number>;
   /**
    * The highest block from `lowest` to `highest` on which enough validators agree with the monitor, and the answer of
    * each node. Rejects with `ConsensusStalled`, or with `NodeBehind` if the monitor does not have block `lowest`.

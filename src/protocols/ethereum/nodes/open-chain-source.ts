@@ -88,7 +88,7 @@ export async function openChainSource(
     monitor: nodes.monitor,
     blocksPerFile,
     compression,
-    height: (signal) => fetchExportableHeight(nodes.monitor, confirmations, signal),
+    fetchHeight: (signal) => fetchExportableHeight(nodes.monitor, confirmations, signal),
     agree: (lowest, highest, signal) =>
       findAgreedBlock(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),
     queryValidators: (block, signal) => queryValidators(nodes.validators, block, { clock, signal }),

@@ -30,7 +30,7 @@ export async function* streamBlocksInOrder(
   let next = first;
   const fillQueue = () => {
     while (queue.length < MAX_IN_FLIGHT && next <= last) {
-      const count = Math.min(size.next(), last - next + 1);
+      const count = Math.min(size.getNextSize(), last - next + 1);
       const range = fetchRange(source, next, count, size, combinedSignal);
       // The error surfaces when the range is awaited. Until then, an unhandled rejection would end the process.
       range.catch(() => {});
@@ -62,16 +62,16 @@ async function fetchRange(
   /** Halves after each request that yields no block, independently of the shared batch size, so the loop ends. */
   let limit = count;
   while (wanted.length > 0) {
-    let requested = wanted.slice(0, Math.min(limit, size.next()));
+    let requested = wanted.slice(0, Math.min(limit, size.getNextSize()));
     const before = received.size;
     await withNetworkRetry(
-      source.node.patience,
+      source.node.retryTiming,
       signal,
       () => fetchBatch(source, requested, received, size, signal),
       (_, isLast) => {
         size.recordRejection(requested.length);
         // Some nodes answer every batch with status 500. The last attempt asks for a single block.
-        requested = requested.slice(0, isLast ? 1 : size.next());
+        requested = requested.slice(0, isLast ? 1 : size.getNextSize());
       },
     );
     if (received.size === before) limit = Math.max(1, requested.length >> 1);

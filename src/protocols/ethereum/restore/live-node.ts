@@ -23,7 +23,7 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
   const endpoint = toRpcEndpoint(address);
   const http = createGuardedHttp(allowOrigins([endpoint.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
   const rpc = createJsonRpcClient({ ...endpoint, http });
-  const node: NodeConnection = { name: endpoint.name, rpc, patience: { pause: async () => {}, random: () => 0 } };
+  const node: NodeConnection = { name: endpoint.name, rpc, retryTiming: { pause: async () => {}, random: () => 0 } };
   return {
     readHead: () => fetchHeadNumber(node, signal),
     readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],

@@ -26,9 +26,9 @@ export interface PrivateScanner {
   /** Throws `ChainFileDamaged` or `RlpInvalid`. */
   push(bytes: Uint8Array): void;
   /** Number of the first block with a private transaction. */
-  firstBlock(): number | undefined;
+  getFirstBlock(): number | undefined;
   /** The Tessera payload hashes of the first `MAX_HASHES` private transactions. */
-  hashes(): readonly string[];
+  getHashes(): readonly string[];
 }
 
 /** At 130 characters per hash, this is about 7 MB. */
@@ -69,5 +69,9 @@ export function scanPrivateTransactions(client: Client): PrivateScanner {
     const count = readItemOffsets(bytes, layout.items[1] ?? end, end, starts);
     for (let n = 0; n < count; n++) scanTransaction(bytes, starts[n] ?? end, starts[n + 1] ?? end);
   });
-  return { push: client === 'geth' ? () => {} : splitter.push, firstBlock: () => firstBlock, hashes: () => hashes };
+  return {
+    push: client === 'geth' ? () => {} : splitter.push,
+    getFirstBlock: () => firstBlock,
+    getHashes: () => hashes,
+  };
 }

@@ -17,7 +17,7 @@ export interface ManualRestore extends ClientShell {
   /** The network's own genesis, if the genesis in the client's paths is only for the import. */
   readonly networkGenesis?: string | undefined;
   readonly files: readonly PlannedChainFile[];
-  readonly places: ClientPaths;
+  readonly paths: ClientPaths;
   /** An empty folder of the user. Fetched and decompressed files are kept there, one at a time. */
   readonly work: string;
   /** Returns the location of a vault object: a path, or `s3://bucket/key`. */
@@ -26,12 +26,12 @@ export interface ManualRestore extends ClientShell {
 
 /** Every command of a manual restore, in order, one file at a time. */
 export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
-  const { client, files, places } = restore;
+  const { client, files, paths } = restore;
   const { init } = CLIENT_COMMANDS[client];
   const initSteps =
     init === undefined
       ? []
-      : [{ run: formatShellLine(init(places), restore), why: 'create an empty chain with the same genesis' }];
+      : [{ run: formatShellLine(init(paths), restore), why: 'create an empty chain with the same genesis' }];
   const steps = files.flatMap((file) => buildFileImportSteps(file, restore));
   const mkdirSteps = steps.some(({ run }) => run.startsWith('rm '))
     ? [{ run: formatShellLine(['mkdir', '-p', restore.work]), why: 'create a folder for one file at a time' }]
@@ -41,14 +41,14 @@ export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
   const rules =
     init === undefined || genesis === undefined
       ? []
-      : [{ run: formatShellLine(init({ ...places, genesis }), restore), why }];
+      : [{ run: formatShellLine(init({ ...paths, genesis }), restore), why }];
   return [...initSteps, ...mkdirSteps, ...steps, ...rules];
 }
 
 function buildFileImportSteps(planned: PlannedChainFile, restore: ManualRestore): Command[] {
-  const { client, places, work, getObjectLocation: placeOf } = restore;
+  const { client, paths, work, getObjectLocation } = restore;
   const { file, start, end } = planned;
-  const at = placeOf(planned.key);
+  const at = getObjectLocation(planned.key);
   const remote = at.startsWith('s3://');
   const localPath = remote ? `${work}/${file.name}` : at;
   const commands = CLIENT_COMMANDS[client];
@@ -71,7 +71,7 @@ function buildFileImportSteps(planned: PlannedChainFile, restore: ManualRestore)
           },
         ]),
     {
-      run: formatShellLine(commands.importFile(places, canImportDirectly ? localPath : plain), restore),
+      run: formatShellLine(commands.importFile(paths, canImportDirectly ? localPath : plain), restore),
       why: `${blocks}: import; stop here if its status is not 0`,
     },
     ...(leftovers.length === 0

@@ -5,7 +5,7 @@ import { CHECKPOINT_BLOCKS, findValidatorSource, isRaft } from './import-method.
 import { type ClientShell, formatShellLine } from './restore.ts';
 
 export interface StartInput extends ClientShell {
-  readonly places: Pick<ClientPaths, 'binary' | 'args'>;
+  readonly paths: Pick<ClientPaths, 'binary' | 'args'>;
   /** The network's genesis; undefined if it is unknown. */
   readonly genesis: unknown;
   /** The last restored block. */
@@ -100,9 +100,9 @@ const RESTART_SEALING = createInstruction(
  * Starts sealing over IPC. With --mine, GoQuorum would start sealing before its validators are reloaded, and would have
  * no validators until another node commits a block.
  */
-function buildStartSealingStep({ places }: StartInput): Command {
+function buildStartSealingStep({ paths }: StartInput): Command {
   return {
-    run: `${formatShellLine([places.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
+    run: `${formatShellLine([paths.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
     why: 'only when all nodes have the same newest block: for each validator, with NODE set to its data directory. Do not restart it with --mine, or it seals nothing',
   };
 }
@@ -115,7 +115,7 @@ function listHiddenBlockTransferSteps(input: StartInput): Command[] {
   const highest = findHighestNode(input);
   if (highest?.shown === undefined) return [];
   const first = Math.max(highest.shown, input.head) + 1;
-  const attach = formatShellLine([input.places.binary, 'attach', '--exec']);
+  const attach = formatShellLine([input.paths.binary, 'attach', '--exec']);
   return [
     {
       run: `${attach} "admin.exportChain('$PWD/hidden.rlp', ${first}, ${highest.head})" "\${SURVIVOR:?}/geth.ipc"`,
@@ -133,17 +133,17 @@ function listHiddenBlockTransferSteps(input: StartInput): Command[] {
 }
 
 /** GoQuorum loads a block's validators only on the second query. The query fails for pruned state, hence the `try`. */
-function buildReloadValidatorsStep({ places }: StartInput): Command {
+function buildReloadValidatorsStep({ paths }: StartInput): Command {
   const query = 'istanbul.getValidators(web3.toHex(n))';
   const script = `for (var h = eth.blockNumber, n = h - h % ${CHECKPOINT_BLOCKS}; n <= h; n++) try { ${query}; ${query} } catch (e) {}; istanbul.getValidators()`;
   return {
-    run: `${formatShellLine([places.binary, 'attach', '--exec', script])} "\${NODE:?}/geth.ipc"`,
+    run: `${formatShellLine([paths.binary, 'attach', '--exec', script])} "\${NODE:?}/geth.ipc"`,
     why: 'after every start of a node in these steps, with NODE set to its data directory: GoQuorum forgets a recent change of validators, and then refuses all blocks as unauthorized',
   };
 }
 
 function listRaftSteps(input: StartInput): StartSteps {
-  const { binary, args } = input.places;
+  const { binary, args } = input.paths;
   const attach = (script: string): string =>
     `${formatShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
   const formatDatadirCommand = (variable: string, rest: string): string =>

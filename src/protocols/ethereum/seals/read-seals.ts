@@ -50,11 +50,7 @@ export function readSeals(bytes: Uint8Array, layout: BlockLayout, clique: boolea
 }
 
 /** Extra data: vanity, in checkpoints the signers, and the seal of one signer over everything before it. */
-function readCliqueSeals(
-  bytes: Uint8Array,
-  layout: BlockLayout,
-  { keccak, recoverSigner: signerOf }: SealTools,
-): BlockSeals {
+function readCliqueSeals(bytes: Uint8Array, layout: BlockLayout, { keccak, recoverSigner }: SealTools): BlockSeals {
   const start = getFieldStart(bytes, layout, FIELD.extraData);
   const end = getFieldEnd(layout, FIELD.extraData);
   const listedBytes = end - start - VANITY_BYTES - SEAL_BYTES;
@@ -66,7 +62,7 @@ function readCliqueSeals(
   if (layout.number === 0) return { ...NONE, protocol: 'clique', listed };
   const signed = { before: [start, end - SEAL_BYTES], added: EMPTY_BYTES } as const;
   const seal = bytes.subarray(end - SEAL_BYTES, end);
-  const proposer = signerOf(keccak(replaceHeaderExtraData(bytes, layout, signed)), seal) ?? '';
+  const proposer = recoverSigner(keccak(replaceHeaderExtraData(bytes, layout, signed)), seal) ?? '';
   return { protocol: 'clique', listed, proposer, signers: [proposer], ...readHeaderVote(bytes, layout, proposer) };
 }
 
@@ -77,7 +73,7 @@ function readLegacyIbftSeals(
   { items }: ExtraDataLayout,
   tools: SealTools,
 ): BlockSeals {
-  const { keccak, recoverSigner: signerOf } = tools;
+  const { keccak, recoverSigner } = tools;
   const [first = 0, sealAt = 0, sealsAt = 0, end = 0] = items;
   const listed = readAddressList(bytes, first, sealAt);
   if (layout.number === 0) return { ...NONE, protocol: 'ibft', listed };
@@ -85,9 +81,9 @@ function readLegacyIbftSeals(
   const hashHeaderPrefix = (to: number, added: Uint8Array) =>
     keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start + VANITY_BYTES], kept: [first, to], added }));
   // The proposer signs the Keccak hash of the header's hash.
-  const proposer = signerOf(keccak(hashHeaderPrefix(sealAt, NO_SEALS)), getPayload(bytes, sealAt, sealsAt)) ?? '';
+  const proposer = recoverSigner(keccak(hashHeaderPrefix(sealAt, NO_SEALS)), getPayload(bytes, sealAt, sealsAt)) ?? '';
   const committed = keccak(hashHeaderPrefix(sealsAt, EMPTY_LIST), COMMIT);
-  const signers = readSealList(bytes, sealsAt, end).map((seal) => signerOf(committed, seal) ?? '');
+  const signers = readSealList(bytes, sealsAt, end).map((seal) => recoverSigner(committed, seal) ?? '');
   return { protocol: 'ibft', listed, proposer, signers, ...readHeaderVote(bytes, layout, proposer) };
 }
 
@@ -101,7 +97,7 @@ function readBftSeals(
   { items }: ExtraDataLayout,
   tools: SealTools,
 ): BlockSeals {
-  const { keccak, recoverSigner: signerOf } = tools;
+  const { keccak, recoverSigner } = tools;
   const [first = 0, listAt = 0, voteAt = 0, roundAt = 0, sealsAt = 0, end = 0] = items;
   const round = getPayload(bytes, roundAt, sealsAt);
   const protocol = round.length === 4 ? 'ibft2' : 'qbft';
@@ -113,7 +109,7 @@ function readBftSeals(
     keccak(replaceHeaderExtraData(bytes, layout, { before: [start, start], ...(kept && { kept }), added }));
   const seals = readSealList(bytes, sealsAt, end);
   const committed = hashHeader([first, sealsAt], after);
-  const signers = seals.map((seal) => signerOf(committed, seal) ?? '');
+  const signers = seals.map((seal) => recoverSigner(committed, seal) ?? '');
   const otherRound =
     listed.length === 0 || signers.some((signer) => listed.includes(signer))
       ? undefined
@@ -122,7 +118,7 @@ function readBftSeals(
             protocol === 'qbft' ? Uint8Array.of(other).subarray(other === 0 ? 1 : 0) : Uint8Array.of(0, 0, 0, other),
           );
           const hash = hashHeader([first, roundAt], Buffer.concat([written, after]));
-          return seals.some((seal) => listed.includes(signerOf(hash, seal) ?? ''));
+          return seals.some((seal) => listed.includes(recoverSigner(hash, seal) ?? ''));
         });
   const proposer = readAddressField(bytes, layout, FIELD.coinbase);
   const vote = readVoteItem(bytes, voteAt, roundAt, proposer);

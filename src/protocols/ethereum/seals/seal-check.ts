@@ -16,9 +16,9 @@ export async function createSealCheckFactory(keccak: Keccak, consensus: Consensu
 
 function createSealCheck(reader: SealReader, consensus: Consensus): SealCheck {
   return {
-    onHeader: reader.block,
+    onHeader: reader.readBlock,
     assertSealed() {
-      const { reports } = verifySeals([{ problems: [], moreProblems: 0, seals: reader.spans() }], consensus, true);
+      const { reports } = verifySeals([{ problems: [], moreProblems: 0, seals: reader.getSpans() }], consensus, true);
       const errors = reports.flatMap(({ problems }) => problems).map(toSealError);
       const violation = errors.find(({ kind }) => kind === 'violation');
       if (violation !== undefined) throw violation;

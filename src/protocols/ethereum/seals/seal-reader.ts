@@ -16,8 +16,8 @@ import type { SealSpan } from './spans.ts';
 
 /** Reads the seals of consecutive blocks. */
 export interface SealReader {
-  block(bytes: Uint8Array, layout: BlockLayout): void;
-  spans(): readonly SealSpan[];
+  readBlock(bytes: Uint8Array, layout: BlockLayout): void;
+  getSpans(): readonly SealSpan[];
 }
 
 export async function createSealReaderFactory(keccak: Keccak, consensus: Consensus): Promise<() => SealReader> {
@@ -106,8 +106,8 @@ function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   }
 
   return {
-    spans: () => spans,
-    block(bytes, layout) {
+    getSpans: () => spans,
+    readBlock(bytes, layout) {
       const { number } = layout;
       const seals = readSeals(bytes, layout, clique, tools);
       const byContract =

@@ -3,7 +3,7 @@ import type { Vote } from './spans.ts';
 /** The validators in force. Votes change them, by the same rules in QBFT, IBFT and Clique. */
 export interface ValidatorSet {
   readonly inForce: ReadonlySet<string>;
-  vote(vote: Vote): void;
+  applyVote(vote: Vote): void;
   /** Drops all votes. */
   startEpoch(): void;
 }
@@ -17,7 +17,7 @@ export function createValidatorSet(first: readonly string[]): ValidatorSet {
   return {
     inForce,
     startEpoch: () => pendingVotes.clear(),
-    vote({ by, on, add }) {
+    applyVote({ by, on, add }) {
       if (!inForce.has(by)) return;
       const voters = pendingVotes.get(on) ?? new Set();
       pendingVotes.set(on, voters);

@@ -202,7 +202,7 @@ function createSpanVerifier(consensus: Consensus, trusted: boolean) {
       }
       if (vote === undefined || validators === undefined) return problems;
       const before = [...validators.inForce];
-      validators.vote(vote);
+      validators.applyVote(vote);
       for (const one of before) if (!validators.inForce.has(one)) removedAt.set(one, last + 1);
       return problems;
     },

@@ -34,7 +34,7 @@ export const dataSnapshot: LedgerCommand<SpliceNode> = {
     if (health.status === 'behind') ports.warn(health.seen);
     const takenAt = toInstant(now());
     const name = getSnapshotName({ node: node.name, takenAt });
-    const registered = node.participant ?? findParticipantId(await ports.newestSet());
+    const registered = node.participant ?? findParticipantId(await ports.findNewestSet());
     const api = getValidatorApi(node, ports);
     // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
@@ -116,7 +116,7 @@ async function checkParticipantHealth(confirmed: string, ports: LedgerCommandPor
     : { status: 'behind', seen: `the participant has received events only up to ${until}, before ${confirmed}` };
 }
 
-const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['newestSet']>>): string | undefined =>
+const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['findNewestSet']>>): string | undefined =>
   Object.entries(set?.facts ?? {}).find(
     ([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'),
   )?.[1];

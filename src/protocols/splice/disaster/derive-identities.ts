@@ -32,7 +32,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   run: async (node, ports) => {
     const { from, to } = ports.options;
     // Fail early if the file exists, before a large dump is read.
-    if (typeof to === 'string') await ports.newFile(to);
+    if (typeof to === 'string') await ports.resolveNewFilePath(to);
     const { rows, title } = await openIdentityRows(node, ports);
     const fail: Fail = (why, remedy) => {
       throw new NoIdentitiesInDump(`${title}: ${why}`, remedy);
@@ -47,7 +47,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       if (node.participant !== undefined && facts.id !== node.participant) {
         fail(`it belongs to ${facts.id}, and the config names ${node.participant}`);
       }
-      const file = await ports.newFile(
+      const file = await ports.resolveNewFilePath(
         typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`,
       );
       await ports.writeSecret(file, toSingleChunkStream(body));

@@ -34,10 +34,10 @@ export type ReservedId = z.infer<typeof ReservedId>;
 const getNamespacePrefix = (namespace: string): string => `participants/${namespace}/`;
 
 export async function listReservedIds(
-  records: Pick<LedgerRecords, 'read' | 'names'>,
+  records: Pick<LedgerRecords, 'read' | 'listNames'>,
   namespace: string,
 ): Promise<readonly ReservedId[]> {
-  const names = await records.names(getNamespacePrefix(namespace));
+  const names = await records.listNames(getNamespacePrefix(namespace));
   const read = names.filter((name) => name.endsWith('.json')).map((name) => records.read(name, ReservedId));
   return (await Promise.all(read)).filter((reserved) => reserved !== undefined);
 }

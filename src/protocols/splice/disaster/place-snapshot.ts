@@ -31,7 +31,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
   ],
   run: async (node, ports) => {
     const { at, to } = ports.options;
-    const file = await ports.newFile(typeof to === 'string' ? to : 'domain_migration_dump.json');
+    const file = await ports.resolveNewFilePath(typeof to === 'string' ? to : 'domain_migration_dump.json');
     const record = await findNewestSnapshot(ports.records, node.name, typeof at === 'string' ? at : undefined);
     await ports.writeSecret(file, ports.records.open(record.dump));
     const steps = buildMigrationSteps(node, record, file, ports);

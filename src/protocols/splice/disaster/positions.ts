@@ -10,10 +10,8 @@ type OrUnknown<T> = T | { readonly unknown: string };
 const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
-export async function queryNewestEvent({
-  queryFacts: ask,
-}: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
-  const result = await ask('participant', [RECEIVED]);
+export async function queryNewestEvent({ queryFacts }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
+  const result = await queryFacts('participant', [RECEIVED]);
   if ('unknown' in result) return result;
   const at = findNewestEventTime(result.facts);
   return at === undefined ? { unknown: 'the participant’s database does not show what it has received' } : { at };
@@ -49,10 +47,10 @@ export interface ActiveSynchronizer {
  * of `successor` is preferred.
  */
 export async function queryActiveSynchronizer(
-  { queryFacts: ask }: LedgerCommandPorts,
+  { queryFacts }: LedgerCommandPorts,
   successor?: string,
 ): Promise<OrUnknown<ActiveSynchronizer>> {
-  const result = await ask('participant', BY_SYNCHRONIZER);
+  const result = await queryFacts('participant', BY_SYNCHRONIZER);
   if ('unknown' in result) return result;
   try {
     const events = readSequencedTimestamps(result.facts).toSorted((a, b) => Number(b.value) - Number(a.value));

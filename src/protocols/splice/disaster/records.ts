@@ -60,7 +60,7 @@ export async function findNewestSnapshot(
   confirmed: string | undefined,
 ): Promise<SnapshotRecord> {
   const others: string[] = [];
-  for (const name of selectBaseNames(await records.names(getSnapshotPrefix(node)), '.json').toReversed()) {
+  for (const name of selectBaseNames(await records.listNames(getSnapshotPrefix(node)), '.json').toReversed()) {
     const record = await records.readSigned(`${name}.json`, SnapshotRecord);
     if (record === undefined) continue;
     if (matchesConfirmedTime(record, confirmed)) return record;
@@ -80,7 +80,7 @@ export async function listRemovableSnapshots(
   node: NodeName,
   { confirmed, now }: { readonly confirmed: string; readonly now: Date },
 ): Promise<readonly string[]> {
-  const names = await records.names(getSnapshotPrefix(node));
+  const names = await records.listNames(getSnapshotPrefix(node));
   const recorded = selectBaseNames(names, '.json');
   const others: string[] = [];
   const found: string[] = [];

@@ -119,8 +119,8 @@ async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): 
     return { dump: bytes, from: path, chooseFile: async () => path, prepareFile: async () => path };
   }
   // Fail early if the file exists, before anything is decrypted.
-  if (to !== undefined) await ports.newFile(to);
-  const newest = await ports.newestSet();
+  if (to !== undefined) await ports.resolveNewFilePath(to);
+  const newest = await ports.findNewestSet();
   const absence = newest && findIdentitiesAbsence(newest);
   if (getStringOption(ports, 'set') === undefined) {
     if (newest === undefined) throw new NoIdentities(name, 'the vault has none that can be read');
@@ -128,7 +128,7 @@ async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): 
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
-  const chooseFile = (newName: string) => ports.newFile(to ?? `identities-${newName}.json`);
+  const chooseFile = (newName: string) => ports.resolveNewFilePath(to ?? `identities-${newName}.json`);
   const prepareFile = async (newName: string): Promise<string> => {
     const file = await chooseFile(newName);
     await ports.writeSecret(file, toSingleChunkStream(dump));

@@ -56,7 +56,7 @@ interface RollForwardStatus {
 
 function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus): LedgerCommandResult {
   const { version, announced, caughtUp, successor } = found;
-  const { code, status: ends, message } = computeVerdict(found);
+  const { code, status, message } = computeVerdict(found);
   // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
   const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
@@ -80,7 +80,7 @@ function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus):
     `  active serial  ${announced.serial}`,
     ...(steps.length === 0 ? [] : ['', ...formatSteps(steps)]),
   ];
-  return { code, data: data, text, ...(ends && { status: ends }) };
+  return { code, data: data, text, ...(status && { status: status }) };
 }
 
 type Verdict = Pick<LedgerCommandResult, 'code' | 'status'> & { readonly message: string };

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { CreateKeyCommand, KMSClient, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms';
 import { CreateBucketCommand, PutBucketEncryptionCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ended, PROGRAM, type Said } from '../../../support/cli/world.ts';
-import { describeWith } from '../../../support/emulators/emulator.ts';
+import { PROGRAM, type ProgramResult, waitForResult } from '../../../support/cli/world.ts';
+import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../support/emulators/ministack.ts';
 
 const CONFIG = `
@@ -15,7 +15,7 @@ secondVault: { s3: { bucket: acme-second, region: ${REGION}, account: '${ACCOUNT
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
 `;
 
-describeWith('ministack', 'ledgerhold doctor --before-deploy', (python) => {
+describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) => {
   let ministack: Ministack;
 
   beforeAll(async () => {
@@ -24,8 +24,8 @@ describeWith('ministack', 'ledgerhold doctor --before-deploy', (python) => {
   });
   afterAll(() => ministack?.stop());
 
-  const said = (): Promise<Said> =>
-    ended(
+  const said = (): Promise<ProgramResult> =>
+    waitForResult(
       spawn(process.execPath, [PROGRAM, 'doctor', '--before-deploy', '--json'], {
         cwd: ministack.home,
         env: { ...ministack.env, AWS_EC2_METADATA_DISABLED: 'true' },

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type ChainCli, chainCli } from '../../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
 
 let world: ChainCli;
 let now: Date;
@@ -13,7 +13,7 @@ interface Listed {
 
 beforeEach(async () => {
   now = new Date('2026-11-01T07:00:00Z');
-  world = await chainCli(8, () => now);
+  world = await startChainCli(8, () => now);
 });
 afterEach(async () => world[Symbol.asyncDispose]());
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Member, members, sealedChain } from '../../../support/chain/sealed-chain.ts';
+import { buildSealedChain, createMembers, type Member } from '../../../support/chain/sealed-chain.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
-import { qbftSeal, type ToyChain, toyChain, toyTransactions } from '../../../support/chain/writer.ts';
+import { buildQbftSeal, buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/writer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-chain-'));
@@ -21,9 +21,9 @@ const verify = (...args: string[]) => runCli(['chain', 'verify', ...args, '--jso
 const DAMAGED = 1500;
 
 beforeAll(async () => {
-  const seal = qbftSeal();
-  chain = await toyChain(
-    Array.from({ length: 30 }, (_, n) => ({ transactions: toyTransactions(n % 4), ...(n > 0 && { seal }) })),
+  const seal = buildQbftSeal();
+  chain = await buildToyChain(
+    Array.from({ length: 30 }, (_, n) => ({ transactions: buildToyTransactions(n % 4), ...(n > 0 && { seal }) })),
   );
   write('a.rlp', 0, 9);
   write('b.rlp.gz', 10, 19, gzipSync);
@@ -301,9 +301,9 @@ describe('chain verify --genesis', () => {
   const genesis = (name: string, content: object) => writeFileSync(join(cwd, name), JSON.stringify(content));
   let four: Member[] = [];
   beforeAll(async () => {
-    four = await members(4);
+    four = await createMembers(4);
     const block = { protocol: 'qbft', validators: four, signers: four.slice(1) } as const;
-    const blocks = await sealedChain([block, block, block, block, { ...block, signers: four.slice(2) }]);
+    const blocks = await buildSealedChain([block, block, block, block, { ...block, signers: four.slice(2) }]);
     writeFileSync(join(cwd, 'sealed-1.rlp'), Buffer.concat(blocks.slice(0, 2)));
     writeFileSync(join(cwd, 'sealed-1.tar'), writeTar([{ name: '1.rlp', bytes: Buffer.concat(blocks.slice(0, 2)) }]));
     writeFileSync(join(cwd, 'sealed-2.rlp'), Buffer.concat(blocks.slice(2, 4)));
@@ -333,7 +333,7 @@ describe('chain verify --genesis', () => {
   });
 
   test('says of a chain without seals that nobody is proved to have made its blocks', async () => {
-    writeFileSync(join(cwd, 'raft.rlp'), Buffer.concat((await toyChain([{}, {}, {}])).blocks));
+    writeFileSync(join(cwd, 'raft.rlp'), Buffer.concat((await buildToyChain([{}, {}, {}])).blocks));
     genesis('raft.json', { config: {} });
     const { stdout, exit } = await runCli(['chain', 'verify', '--genesis', 'raft.json', 'raft.rlp'], { cwd });
     expect([exit, stdout]).toEqual([0, expect.stringContaining('Not checked: who made 2 blocks')]);

@@ -279,11 +279,8 @@ describe('lightning setup and check', () => {
   test('check refuses a plugin that is disabled, and PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
-    const { data: nouns } = await run(defineCheck);
-    expect(nouns['problems']).toEqual([
-      `${folder}/config:2 disables the plugin`,
-      expect.stringContaining('PostgreSQL'),
-    ]);
+    const { data } = await run(defineCheck);
+    expect(data['problems']).toEqual([`${folder}/config:2 disables the plugin`, expect.stringContaining('PostgreSQL')]);
   });
 
   test('check refuses a plugin that is removed by `clear-plugins`', async () => {

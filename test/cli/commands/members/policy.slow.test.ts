@@ -7,20 +7,20 @@ import type { PolicyDocument } from '../../../../src/core/members/bucket-policy.
 import { type CliResult, runCli } from '../../../support/cli/cli.ts';
 import {
   BUCKET,
+  createMemberIamSimulator,
   KEY,
   MEMBER,
   type MemberCall,
-  memberIam,
   OPERATOR,
   OTHERS,
   REGION,
 } from '../../../support/members/iam.ts';
 import {
-  fromCdk,
-  fromCloudFormation,
-  fromTerraform,
-  type MemberSide,
-  terraformModule,
+  type MemberPolicies,
+  parseCloudFormationPolicies,
+  parseTerraformModule,
+  parseTerraformPolicies,
+  synthesizeCdkPolicies,
 } from '../../../support/members/templates.ts';
 
 const CONFIG = `
@@ -56,12 +56,12 @@ const ALL = ['--kms', '--object-lock-days', '30', '--grant-reads'];
 /** What is there before has to be named where nothing is made. */
 const NAMED = ['--bucket', BUCKET];
 
-const justPolicy = (text: string): MemberSide => ({ bucketPolicy: JSON.parse(text) as PolicyDocument });
+const justPolicy = (text: string): MemberPolicies => ({ bucketPolicy: JSON.parse(text) as PolicyDocument });
 const TEMPLATES = [
   ['json', justPolicy, NAMED, ['--kms', KEY, '--grant-reads', ...NAMED]],
-  ['cloudformation', fromCloudFormation, [], ALL],
-  ['terraform', fromTerraform, [], ALL],
-  ['cdk', fromCdk, [], ALL],
+  ['cloudformation', parseCloudFormationPolicies, [], ALL],
+  ['terraform', parseTerraformPolicies, [], ALL],
+  ['cdk', synthesizeCdkPolicies, [], ALL],
 ] as const;
 
 const role = (account: string, name: string) => `arn:aws:iam::${account}:role/${name}`;
@@ -160,15 +160,15 @@ const S3_KEYS = put('by the keys of S3, by name', { context: { ...once, ...encry
 const READ = onFile('GetObject');
 
 const told = async (policy: PolicyDocument, cases: readonly Case[]) => {
-  const judge = memberIam(policy);
+  const judge = createMemberIamSimulator(policy);
   const judged = await Promise.all(cases.map(async ([why, call]) => ({ why, allowed: await judge(call) })));
   return { allowed: judged.filter(({ allowed }) => allowed), denied: judged.filter(({ allowed }) => !allowed) };
 };
 
 /** Each is printed and read once: an app of CDK takes its seconds. */
-const known = new Map<string, Promise<MemberSide>>();
+const known = new Map<string, Promise<MemberPolicies>>();
 
-function reads(parse: (typeof TEMPLATES)[number][1], args: readonly string[]): Promise<MemberSide> {
+function reads(parse: (typeof TEMPLATES)[number][1], args: readonly string[]): Promise<MemberPolicies> {
   const found = known.get(args.join(' ')) ?? cli(...BANK_C, ...args).then(({ stdout }) => parse(stdout));
   known.set(args.join(' '), found);
   return found;
@@ -182,8 +182,8 @@ const widened = ({ Version, Statement }: PolicyDocument): PolicyDocument => {
 };
 
 describe.each(TEMPLATES)('what a member deploys from the template for %s', (kind, parse, plainly, fully) => {
-  let plain: MemberSide;
-  let full: MemberSide;
+  let plain: MemberPolicies;
+  let full: MemberPolicies;
   beforeAll(async () => {
     [plain, full] = await Promise.all([
       reads(parse, ['--for', kind, ...plainly]),
@@ -247,7 +247,7 @@ describe('the key that a template makes', () => {
 
 describe('the Terraform module', () => {
   test('closes the bucket, keeps versions, locks, and aborts what stays unfinished', async () => {
-    const { blocks } = terraformModule((await cli('--for', 'terraform', ...BANK_C, ...ALL)).stdout);
+    const { blocks } = parseTerraformModule((await cli('--for', 'terraform', ...BANK_C, ...ALL)).stdout);
     const of = (type: string) => blocks[`resource.${type}.ledgerhold`];
     expect(of('aws_s3_bucket')).toMatchObject({
       attributes: { bucket: BUCKET, bucket_namespace: 'account-regional', object_lock_enabled: true },
@@ -271,7 +271,7 @@ describe('the Terraform module', () => {
 
   test.each([[[]], [ALL]])('has a name of any other kind where it is given, with %j', async (args) => {
     const { stdout } = await cli('--for', 'terraform', '--member', 'bank-a', ...args);
-    const attributes = terraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
+    const attributes = parseTerraformModule(stdout).blocks['resource.aws_s3_bucket.ledgerhold']?.attributes;
     expect(attributes).toMatchObject({ bucket: 'bank-a-ledger' });
     expect(attributes).not.toHaveProperty('bucket_namespace');
   });
@@ -343,7 +343,7 @@ describe('ledgerhold members policy', () => {
     const args = ['--for', 'cloudformation', ...BANK_C, '--kms', KEY];
     const { keyStatement } = (await cli(...args, '--json')).json();
     expect((await cli(...args)).stderr).toContain(JSON.stringify(keyStatement));
-    const made = await reads(fromCloudFormation, ['--for', 'cloudformation', '--kms']);
+    const made = await reads(parseCloudFormationPolicies, ['--for', 'cloudformation', '--kms']);
     expect(made.keyPolicy?.Statement).toContainEqual(keyStatement);
   });
 

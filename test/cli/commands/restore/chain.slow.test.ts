@@ -9,17 +9,17 @@ import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { claimVaultFormat } from '../../../../src/vault/format.ts';
 import { readNewestDrill } from '../../../../src/vault/sets/drills.ts';
 import { loadTrustedKeys } from '../../../../src/vault/trust.ts';
-import { toyClient } from '../../../support/chain/toy-client.ts';
-import { type HistoryWorld, historyWorld } from '../../../support/chain/toy-history.ts';
-import { branch, grown } from '../../../support/chain/toy-network.ts';
+import { installToyClient } from '../../../support/chain/toy-client.ts';
+import { createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import { runCli } from '../../../support/cli/cli.ts';
-import { processes, soon } from '../../../support/processes.ts';
+import { listProcesses, pollUntilDefined } from '../../../support/processes.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-chain-'));
 afterAll(() => rm(folder, { recursive: true }));
 
-let world: HistoryWorld;
-let client: Awaited<ReturnType<typeof toyClient>>;
+let world: HistoryFixture;
+let client: Awaited<ReturnType<typeof installToyClient>>;
 let head: string;
 
 /** The world's objects as a folder, as they are now. */
@@ -58,9 +58,9 @@ const apply = (file: string, to: string, env: Readonly<Record<string, string>> =
   );
 
 beforeAll(async () => {
-  world = await historyWorld(10, { blocksPerFile: 4, compression: 'zstd' });
+  world = await createHistoryFixture(10, { blocksPerFile: 4, compression: 'zstd' });
   await world.run('one');
-  client = await toyClient(folder);
+  client = await installToyClient(folder);
   const { hashes } = world.node.chain;
   head = JSON.stringify({ number: '0x9', hash: hashes[9], stateRoot: `0x${'00'.repeat(32)}` });
   await writeFile(join(folder, 'public-key.pem'), world.keys.publicKey);
@@ -253,11 +253,11 @@ describe('restore apply of a chain', () => {
 
   test('goes by the plan when blocks have come since, and refuses it when the chain has left its blocks', async () => {
     await plan('vault', 'before.json');
-    world.node.chain = await grown(world.node.chain, 10, branch(2, 1));
+    world.node.chain = await extendChain(world.node.chain, 10, buildBranch(2, 1));
     await world.run('two');
     await vaultNamed('vault');
     expect((await apply('before.json', 'longer')).json()).toMatchObject({ code: 'RESTORED', head: { number: 9 } });
-    world.node.chain = await grown(world.node.chain, 6, branch(8, 2));
+    world.node.chain = await extendChain(world.node.chain, 6, buildBranch(8, 2));
     await world.run('three');
     await vaultNamed('vault');
     const { exit, json } = await apply('before.json', 'left');
@@ -272,13 +272,16 @@ describe('restore apply of a chain', () => {
       cwd: folder,
       env: { ...process.env, ...client.environment, TOY_HANGS: '1' },
       onStart: (send) =>
-        void soon(async () => ((await client.verbs()).length >= before + 2 ? true : undefined), 'an import').then(() =>
-          send('SIGINT'),
-        ),
+        void pollUntilDefined(
+          async () => ((await client.verbs()).length >= before + 2 ? true : undefined),
+          'an import',
+        ).then(() => send('SIGINT')),
     });
     expect(exit).toBe(130);
     expect(await readdir(join(folder, 'interrupted'))).toEqual([]);
-    const left = (await processes()).filter(({ line }) => line.includes(`--datadir ${join(folder, 'interrupted')}`));
+    const left = (await listProcesses()).filter(({ line }) =>
+      line.includes(`--datadir ${join(folder, 'interrupted')}`),
+    );
     expect(left).toEqual([]);
   });
 

@@ -20,11 +20,11 @@ import { findUsableSnapshots } from '../../../../src/vault/copies/usable-copy.ts
 import { readManifest } from '../../../../src/vault/manifests.ts';
 import { verifySet } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { fakeRds } from '../../../fakes/snapshots/rds.ts';
-import { always } from '../../../fakes/snapshots/world.ts';
-import { PLACE } from '../../../support/drills/world.ts';
+import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../../fakes/snapshots/world.ts';
+import { DRILL_SUBNET } from '../../../support/drills/world.ts';
 import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
-import { THERE } from '../../../support/restore/lost-region.ts';
+import { SECOND_LOCATION } from '../../../support/restore/lost-region.ts';
 
 /** The participant is listed first, and the app is captured first. */
 const validator = (source: string): string => `  - name: validator
@@ -111,11 +111,16 @@ describe('a validator with both databases on one server in RDS', () => {
   test('is copied once, and both databases come back from that copy', async () => {
     await using network = await startValidator();
     const { vault, rds, now } = network;
-    const there = fakeRds({ now, ...THERE });
+    const there = createFakeRds({ now, ...SECOND_LOCATION });
     there.world.elsewhere.push(rds.world);
-    there.world.course = () => always('available', 100);
-    const key = `arn:aws:kms:${THERE.region}:${THERE.account}:alias/second`;
-    const copier = createRdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
+    there.world.course = () => holdStatus('available', 100);
+    const key = `arn:aws:kms:${SECOND_LOCATION.region}:${SECOND_LOCATION.account}:alias/second`;
+    const copier = createRdsCopier({
+      here: rds.client(),
+      there: there.client(),
+      key,
+      shareWith: SECOND_LOCATION.account,
+    });
     const second = new MemoryVault();
     await copyVault(vault, second);
     const ports = { vault, second, copier, clock: { now }, journal: { note: () => {}, failure: () => {} } };
@@ -124,7 +129,7 @@ describe('a validator with both databases on one server in RDS', () => {
     expect(await copySnapshots(lacking, ports)).toMatchObject({ copied: 1, faults: [] });
     expect(await listMissingCopies(vault, second, 100)).toEqual([]);
     const [copy] = there.world.snapshots.values();
-    const { snapshots, uncopied } = await findUsableSnapshots(second, await readFirstSet(network), THERE);
+    const { snapshots, uncopied } = await findUsableSnapshots(second, await readFirstSet(network), SECOND_LOCATION);
     const snapshot = { id: copy?.shape.DBSnapshotIdentifier, tags: snapshots[1]?.snapshot.tags };
     expect({ snapshots, uncopied }).toMatchObject({ snapshots: [{ snapshot }, { snapshot }], uncopied: [] });
     expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
@@ -132,7 +137,7 @@ describe('a validator with both databases on one server in RDS', () => {
 
   test('is drilled on one copy, in which both databases are read', async () => {
     await using network = await startValidator();
-    const targets = await loadDrillTargets(network.vault, 'validator', 1, PLACE);
+    const targets = await loadDrillTargets(network.vault, 'validator', 1, DRILL_SUBNET);
     const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };
     const read = (role: string, facts: Facts): Reading | { status: 'refused'; reason: string } =>
       role in facts

@@ -6,7 +6,7 @@ import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { restoreSnapshots } from '../../../../src/features/restore/apply/snapshots.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
-import { networkWithSecond } from '../../../support/restore/lost-region.ts';
+import { startNetworkWithSecondVault } from '../../../support/restore/lost-region.ts';
 
 const HOUR = 3_600_000;
 const NAMES = `restore:
@@ -18,10 +18,10 @@ const NAMES = `restore:
 `;
 
 describe('restore plan after the loss of a Region', () => {
-  let world: Awaited<ReturnType<typeof networkWithSecond>>;
+  let world: Awaited<ReturnType<typeof startNetworkWithSecondVault>>;
 
   beforeAll(async () => {
-    world = await networkWithSecond();
+    world = await startNetworkWithSecondVault();
     const { network, copyFiles, copySnapshots } = world;
     await network.backup('bank', network.clock.now - 5 * HOUR);
     await network.backup('sync', network.clock.now - 4 * HOUR);
@@ -64,8 +64,8 @@ describe('restore plan after the loss of a Region', () => {
       fencedBy: 'a test',
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
       copies: createSnapshotCopies(world.there.client()),
-      lookAtLog: async () => undefined,
-      ask: async () => undefined,
+      readLogWindow: async () => undefined,
+      queryPositions: async () => undefined,
       clock: { now: () => new Date(clock.now) },
       pause: async (seconds) => void (clock.now += seconds * 1000),
     });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
+import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
 type Numbers = Readonly<Record<string, number>>;
@@ -19,7 +19,7 @@ describe('restore plan --at', () => {
   let latest: number;
 
   beforeAll(async () => {
-    network = await rdsNetwork();
+    network = await startRdsNetwork();
     const { clock } = network;
     await network.backup('sync', clock.now - 3 * HOUR);
     await network.backup('bank', clock.now - 2 * HOUR);
@@ -116,7 +116,7 @@ describe('restore plan --at', () => {
 });
 
 test('restore plan --at says which set is newer than a log reaches, and which database has no log', async () => {
-  await using network = await rdsNetwork();
+  await using network = await startRdsNetwork();
   const { clock } = network;
   await network.backup('sync', clock.now - 3 * HOUR);
   await network.backup('bank', clock.now - 2 * HOUR);

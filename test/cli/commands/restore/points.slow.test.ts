@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { REPLICATES, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { soon } from '../../../support/processes.ts';
-import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
-import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../../../support/restore/toy-synchronizer.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../../../support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 describeWithPostgres('a network in RDS goes back to points in time', () => {
   let toy: ToySynchronizer;
@@ -14,11 +14,11 @@ describeWithPostgres('a network in RDS goes back to points in time', () => {
   let standby: StandbyServer | undefined;
 
   beforeAll(async () => {
-    toy = await toySynchronizer(REPLICATES);
+    toy = await startToySynchronizer(REPLICATES);
     toy.start();
     await toy.oneEvent();
     await toy.stop();
-    network = await rdsNetwork((component) => toy.url(component as ToyRole));
+    network = await startRdsNetwork((component) => toy.url(component as ToyRole));
     await network.backup('sync', network.clock.now - 7_200_000);
     await network.backup('bank', network.clock.now - 3_600_000);
   });
@@ -63,7 +63,7 @@ describeWithPostgres('a network in RDS goes back to points in time', () => {
     const tolerant = await check('--tolerance', '5 minutes');
     expect(needed(tolerant.json)).toEqual({ 'events-processed': stop, 'later-timestamp': expect.closeTo(stop + 300) });
     // A sequencer that came back too old is found.
-    const sequencer = await connectTo(toy.url('sequencer'));
+    const sequencer = await connectPostgres(toy.url('sequencer'));
     await sequencer.query('UPDATE sequencer_watermarks SET watermark_ts = 1');
     await sequencer.query('UPDATE seq_block_height SET latest_event_ts = 1');
     await sequencer.end();
@@ -82,7 +82,7 @@ describeWithPostgres('a network in RDS goes back to points in time', () => {
     const moving = before.replace(/sequencer: \{ rdsCluster.*? \} \} \}/, own);
     process.env['STANDBY'] = standby.url('sequencer');
     await writeFile(file, moving);
-    const planned = await soon(async () => {
+    const planned = await pollUntilDefined(async () => {
       const found = await cli('failover');
       return found.exit === 0 ? found : undefined;
     }, 'the standby has replayed everything');

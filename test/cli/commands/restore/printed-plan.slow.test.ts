@@ -4,9 +4,9 @@ import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliWorld, cliWorld, PROGRAM } from '../../../support/cli/world.ts';
+import { type CliFixture, PROGRAM, startCliFixture } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const describeHere = existsSync(PROGRAM)
   ? describeWithPostgres
@@ -48,14 +48,14 @@ docker compose down
 const NAMELESS = join(import.meta.dirname, '../../../support/nameless-user.mjs');
 
 describeHere('the plan as it is printed, for a user id without a name', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   let env: Record<string, string>;
   const shell = (script: string) =>
     promisify(execFile)('sh', ['-euc', script], { cwd: world.folder, env: { ...process.env, ...env } });
   const program = (name: string, text: string) => writeFile(join(world.folder, name), text, { mode: 0o755 });
 
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
     for (const folder of ['bin', 'containers', "it's splice"]) await mkdir(join(world.folder, folder));
     await program('bin/docker', DOCKER);
     await program('bin/systemctl', `#!/bin/sh\ncase $1 in is-*) ;; *) echo "systemctl $*" >> "$UP.log";; esac\n`);
@@ -76,7 +76,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
   afterAll(() => world.stop());
 
   const databases = async () => {
-    const client = await connectTo(world.network.server.url('postgres'));
+    const client = await connectPostgres(world.network.server.url('postgres'));
     const { rows } = await client.query<{ datname: string }>(
       `SELECT datname FROM pg_database WHERE datname ~ '^(validator|participant)' ORDER BY 1`,
     );

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
 import { startProgram } from '../../../../src/io/process/program.ts';
-import { ethereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { toyClient } from '../../../support/chain/toy-client.ts';
-import { branch, grown } from '../../../support/chain/toy-network.ts';
-import { type ToyChain, toyChain } from '../../../support/chain/writer.ts';
+import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
+import { installToyClient } from '../../../support/chain/toy-client.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
-import { bodyOf, serve } from '../../../support/loopback.ts';
-import { newKeys } from '../../../support/sets/toy-sets.ts';
+import { readRequestBody, serve } from '../../../support/loopback.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -20,16 +20,16 @@ const CONTRACT = { qbft: { blockperiodseconds: 1, validatorcontractaddress: `0x$
 
 let cwd: string;
 let servers: AsyncDisposableStack;
-let client: Awaited<ReturnType<typeof toyClient>>;
+let client: Awaited<ReturnType<typeof installToyClient>>;
 /** The blocks of the first backup. */
 let chain: ToyChain;
 
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-restore-quorum-'));
   servers = new AsyncDisposableStack();
-  client = await toyClient(cwd);
-  chain = await toyChain(branch(10, 1));
-  await writeFile(join(cwd, 'signing-key.pem'), newKeys().privateKey, { mode: 0o600 });
+  client = await installToyClient(cwd);
+  chain = await buildToyChain(buildBranch(10, 1));
+  await writeFile(join(cwd, 'signing-key.pem'), generateKeys().privateKey, { mode: 0o600 });
 });
 afterEach(async () => {
   await servers.disposeAsync();
@@ -56,7 +56,7 @@ async function plan(...more: string[]): Promise<ChainRestorePlan> {
 
 /** With `config`, the node reports it in `admin_nodeInfo`. */
 async function startNode({ blocks }: Pick<ToyChain, 'blocks'>, config?: object): Promise<string> {
-  const node = servers.use(await ethereumNode({ blocks }));
+  const node = servers.use(await startFakeEthereumNode({ blocks }));
   if (config === undefined) return node.url;
   return overrideMethod(node.url, 'admin_nodeInfo', { protocols: { istanbul: { config } } });
 }
@@ -64,7 +64,7 @@ async function startNode({ blocks }: Pick<ToyChain, 'blocks'>, config?: object):
 /** The URL of a node like that at `url`, but for one method. */
 async function overrideMethod(url: string, name: string, result: unknown): Promise<string> {
   const front = await serve(async (request, response) => {
-    const body = (await bodyOf(request)).toString();
+    const body = (await readRequestBody(request)).toString();
     const { id, method } = JSON.parse(body);
     if (method === name) response.end(JSON.stringify({ jsonrpc: '2.0', id, result }));
     else response.end(await (await fetch(url, { method: 'POST', body })).text());
@@ -172,7 +172,7 @@ describe('the kinds of GoQuorum networks', () => {
 
 test('a branch that the chain has left is drilled by its set', async () => {
   await backUp(QBFT);
-  await backUp(QBFT, await grown(chain, 5, branch(8, 2)));
+  await backUp(QBFT, await extendChain(chain, 5, buildBranch(8, 2)));
   const { exit, stdout } = await cli(['drill', '--set', 'consortium/1']);
   expect([exit, stdout]).toEqual([0, expect.stringContaining(`block 9, ${chain.hashes[9]}`)]);
   expect((await cli(['status'])).json()).toMatchObject({ chains: [{ drill: { set: 'consortium/1' } }] });
@@ -184,10 +184,10 @@ describe('other nodes and copies', () => {
   test('survivors are named with their blocks, and the highest one is the first to start', async () => {
     await loseNodes();
     const chains = [
-      await grown(chain, 10, branch(2, 1)),
-      await grown(chain, 10, branch(5, 1)),
+      await extendChain(chain, 10, buildBranch(2, 1)),
+      await extendChain(chain, 10, buildBranch(5, 1)),
       chain,
-      await grown(chain, 6, []),
+      await extendChain(chain, 6, []),
     ];
     const urls = await Promise.all(chains.map((each) => startNode(each)));
     const { survivors = [], conflicts, start } = await plan('--survivor', ...urls.map((url) => `${url}/secret`));
@@ -208,7 +208,9 @@ describe('other nodes and copies', () => {
   });
 
   test('blocks that a crashed survivor has stored but does not show are found, and the steps pass them on', async () => {
-    const node = servers.use(await ethereumNode({ blocks: (await grown(chain, 10, branch(12, 1))).blocks }));
+    const node = servers.use(
+      await startFakeEthereumNode({ blocks: (await extendChain(chain, 10, buildBranch(12, 1))).blocks }),
+    );
     const { survivors, start } = await plan('--survivor', await overrideMethod(node.url, 'eth_blockNumber', '0x3'));
     expect(survivors?.[0]).toMatchObject({ state: 'ahead', head: 21, shown: 3 });
     expect(start?.network.map(({ run }) => run).join()).toMatch(/exportChain\(.*, 10, 21\).*importChain.*with --mine/);
@@ -219,7 +221,10 @@ describe('other nodes and copies', () => {
     ['a shorter branch', 4, 2, 'other-branch'],
     ['another chain', 0, 12, 'other-chain'],
   ])('a survivor on %s stops apply, also once it is silent', async (_, keep, more, state) => {
-    const { survivors } = await plan('--survivor', await startNode(await grown(chain, keep, branch(more, 2))));
+    const { survivors } = await plan(
+      '--survivor',
+      await startNode(await extendChain(chain, keep, buildBranch(more, 2))),
+    );
     expect(survivors?.[0]?.state).toBe(state);
     await loseNodes();
     const { exit, json } = await apply();
@@ -232,8 +237,8 @@ describe('other nodes and copies', () => {
   });
 
   test('two survivors that have split after the backup are a conflict', async () => {
-    const longer = await startNode(await grown(chain, 10, branch(6, 2)));
-    const shorter = await startNode(await grown(chain, 10, branch(3, 3)));
+    const longer = await startNode(await extendChain(chain, 10, buildBranch(6, 2)));
+    const shorter = await startNode(await extendChain(chain, 10, buildBranch(3, 3)));
     const { conflicts } = await plan('--survivor', shorter, longer);
     expect(conflicts).toMatchObject([
       { hazard: 'other-branch', why: expect.stringContaining('their block 12 differs') },
@@ -241,8 +246,8 @@ describe('other nodes and copies', () => {
   });
 
   test('a split stops apply also if only its shorter branch is in the config', async () => {
-    await configure(await startNode(await grown(chain, 10, branch(3, 3))));
-    await plan('--survivor', await startNode(await grown(chain, 10, branch(6, 2))));
+    await configure(await startNode(await extendChain(chain, 10, buildBranch(3, 3))));
+    await plan('--survivor', await startNode(await extendChain(chain, 10, buildBranch(6, 2))));
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('their block 12 differs') });
   });
 
@@ -254,7 +259,7 @@ describe('other nodes and copies', () => {
 
   test('a node of the config that comes back on another branch after the plan stops apply', async () => {
     expect((await plan()).conflicts).toEqual([]);
-    await configure(await startNode(await grown(chain, 8, branch(5, 2))));
+    await configure(await startNode(await extendChain(chain, 8, buildBranch(5, 2))));
     expect(await apply()).toMatchObject({
       exit: 5,
       stdout: expect.stringContaining('bank-a is at block 12 of another branch'),
@@ -263,7 +268,7 @@ describe('other nodes and copies', () => {
 
   test('a plan that the vault has outgrown is refused when no node has the newer blocks', async () => {
     await plan();
-    await backUp(QBFT, await grown(chain, 10, branch(3, 1)));
+    await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await apply(['--dry-run'])).toMatchObject({ exit: 0 });
     await loseNodes();
     expect(await apply()).toMatchObject({ exit: 5, stdout: expect.stringContaining('the vault is at block 12') });
@@ -275,7 +280,7 @@ describe('other nodes and copies', () => {
       exit: 0,
     });
     await cp(join(cwd, 'vault'), join(cwd, 'older'), { recursive: true });
-    await backUp(QBFT, await grown(chain, 10, branch(3, 1)));
+    await backUp(QBFT, await extendChain(chain, 10, buildBranch(3, 1)));
     expect(await cli(['deliver'])).toMatchObject({ exit: 0 });
     expect((await plan('--compare', 'older')).survivors?.slice(2).map(({ state }) => state)).toEqual([
       'behind',
@@ -317,7 +322,7 @@ describe('private state', () => {
 
   test('a private transaction in a block needs a Tessera that has payloads, and a drill says if it had none', async () => {
     const transaction = [0, 0, 21_000, new Uint8Array(0), 0, new Uint8Array(64).fill(7), 37, 1, 1];
-    chain = await grown(chain, 10, [{ transactions: [transaction] }]);
+    chain = await extendChain(chain, 10, [{ transactions: [transaction] }]);
     await backUp(QBFT);
     await plan();
     expect((await apply()).json()).toMatchObject(missing);

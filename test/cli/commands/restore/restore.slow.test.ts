@@ -9,9 +9,9 @@ import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { recordRestore } from '../../../../src/vault/restores.ts';
-import { type CliWorld, cliWorld, readText } from '../../../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const built = existsSync(join(import.meta.dirname, '../../../../dist/ledgerhold.js'));
 const describeHere = built
@@ -21,12 +21,12 @@ const describeHere = built
 const STRANGER = ['--vault', 'vault', '--public-key', 'public-key.pem', '--config', 'none.yaml'];
 
 describeHere('restore and drill, as one types them', () => {
-  let world: CliWorld;
-  const cli: CliWorld['run'] = (args) => world.run(args);
+  let world: CliFixture;
+  const cli: CliFixture['run'] = (args) => world.run(args);
 
   beforeAll(async () => {
     // More than is read of a dump before anything is restored.
-    world = await cliWorld({ megabytes: 8 });
+    world = await startCliFixture({ megabytes: 8 });
     await ask(
       'CREATE TABLE public.names (name text)',
       'CREATE ROLE modest LOGIN CREATEDB',
@@ -242,7 +242,7 @@ describeHere('restore and drill, as one types them', () => {
 
   /** Runs statements in the participant's database, as a superuser. */
   async function ask(...statements: string[]): Promise<void> {
-    const client = await connectTo(world.network.participantUrl);
+    const client = await connectPostgres(world.network.participantUrl);
     for (const statement of statements) await client.query(statement);
     await client.end();
   }
@@ -273,7 +273,7 @@ describeHere('restore and drill, as one types them', () => {
   });
 
   async function ledgerEnd(): Promise<number> {
-    const client = await connectTo(world.network.participantUrl);
+    const client = await connectPostgres(world.network.participantUrl);
     const { rows } = await client.query<{ end: string }>('SELECT ledger_end AS end FROM participant.lapi_parameters');
     await client.end();
     return Number(rows[0]?.end);

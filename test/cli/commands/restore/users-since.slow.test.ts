@@ -9,20 +9,20 @@ import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { recordRestore } from '../../../../src/vault/restores.ts';
 import {
   addUser,
-  canActAs,
-  emptyParticipant,
-  type LedgerApiStandIn,
-  partyId,
+  buildActAsRight,
+  buildPartyId,
+  createEmptyParticipant,
+  type MockLedgerApi,
   startLedgerApi,
 } from '../../../fakes/canton/ledger-api.ts';
-import { type CliWorld, cliWorld, readText } from '../../../support/cli/world.ts';
+import { type CliFixture, readText, startCliFixture } from '../../../support/cli/world.ts';
 
-let world: CliWorld;
-let participant: LedgerApiStandIn;
+let world: CliFixture;
+let participant: MockLedgerApi;
 beforeAll(async () => {
   const who = createDemoParticipant('validator-1');
-  world = await cliWorld({ who, megabytes: 1 });
-  participant = await startLedgerApi({ ...emptyParticipant(), id: `${who.identifier}::${who.namespace}` });
+  world = await startCliFixture({ who, megabytes: 1 });
+  participant = await startLedgerApi({ ...createEmptyParticipant(), id: `${who.identifier}::${who.namespace}` });
   const open = world.yaml.replace(/^encryption: .*$/m, 'encryption: none');
   await world.config(
     'ledgerhold.yaml',
@@ -55,7 +55,7 @@ async function recordRestored(file: string): Promise<void> {
 
 test('a plan for a participant lists exactly who was added since, also after the restored one was captured', async () => {
   const { state } = participant;
-  addUser(state, 'alice', [canActAs(partyId('alice'))]);
+  addUser(state, 'alice', [buildActAsRight(buildPartyId('alice'))]);
   await backup('users');
   await backup('validator-1');
   expect(await planned('unknown.json')).toContainEqual(
@@ -65,13 +65,13 @@ test('a plan for a participant lists exactly who was added since, also after the
   expect(await planned('none.json')).toContainEqual(
     expect.stringMatching(/^No users, rights, parties or packages were added between /),
   );
-  addUser(state, 'bob', [canActAs(partyId('bob'))]);
-  state.users.get('alice')?.rights.push(canActAs(partyId('shop')));
+  addUser(state, 'bob', [buildActAsRight(buildPartyId('bob'))]);
+  state.users.get('alice')?.rights.push(buildActAsRight(buildPartyId('shop')));
   state.packages.push('5f0c');
   await backup('users');
   const added = [
-    `added since: user bob: CanActAs ${partyId('bob')}`,
-    `added since: right of user alice: CanActAs ${partyId('shop')}`,
+    `added since: user bob: CanActAs ${buildPartyId('bob')}`,
+    `added since: right of user alice: CanActAs ${buildPartyId('shop')}`,
     'added since: package 5f0c: upload the DAR that has it',
   ];
   const after = await planned('three.json');
@@ -96,7 +96,7 @@ test('damaged lists of users do not keep the databases from being restored', asy
   expect((await planned('all-damaged.json')).filter((line) => line.includes('added since: '))).toEqual([]);
 });
 
-const afterOf = ({ json }: Awaited<ReturnType<CliWorld['run']>>): string[] => {
+const afterOf = ({ json }: Awaited<ReturnType<CliFixture['run']>>): string[] => {
   expect(json).toMatchObject({ code: 'PLANNED' });
   return (json as unknown as { plan: { after: string[] } }).plan.after;
 };

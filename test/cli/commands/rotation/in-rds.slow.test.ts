@@ -12,14 +12,18 @@ import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
 import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
-import { type FakeExecution, type FakeStepFunctions, fakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
+import {
+  type FakeExecution,
+  type FakeStepFunctions,
+  startFakeStepFunctions,
+} from '../../../fakes/aws/step-functions.ts';
 import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
-import { type FakeRds, fakeRds } from '../../../fakes/snapshots/rds.ts';
-import { always } from '../../../fakes/snapshots/world.ts';
+import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../../fakes/snapshots/world.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
-import { newKeys, toySteps } from '../../../support/sets/toy-sets.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const DEPLOYMENT = { account: '111111111111', region: 'eu-central-1' };
 const [FIRST, SECOND, THIRD] = ['5a', '6b', '7c'].map((pair) => `1220${pair.repeat(32)}`) as [string, string, string];
@@ -39,7 +43,7 @@ nodes:
 
 describeWithPostgres('a key rotation of a node whose databases are in RDS', () => {
   const before = { ...process.env };
-  const keys = newKeys();
+  const keys = generateKeys();
   let server: ThrowawayPostgres;
   let sfn: FakeStepFunctions;
   let rds: FakeRds;
@@ -55,7 +59,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     return { exit, ...result() };
   };
   const inDatabase = async (sql: string): Promise<void> => {
-    const client = await connectTo(server.url('ledger'));
+    const client = await connectPostgres(server.url('ledger'));
     try {
       await client.query(sql);
     } finally {
@@ -69,12 +73,12 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
   /** The deployed steps, which take real snapshots of the fake's databases. */
   const backUp = async (execution: FakeExecution): Promise<void> => {
     const vault = createFolderVault(join(cwd, 'vault'));
-    const steps = toySteps({ vault, keys, protocol: canton, now }, JSON.parse(execution.input).run);
+    const steps = createToySteps({ vault, keys, protocol: canton, now }, JSON.parse(execution.input).run);
     const reach = { rds: served.client, vault, clock: { now } };
     const ids: Readonly<Record<string, string>> = { app: 'app-db', participant: 'ledger-db' };
     steps.ports.captures = createDeployedCaptures({
       ends: { rds: createRdsTracker(reach) },
-      sourceOf: (_, component) => createRdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
+      findSource: (_, component) => createRdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
     });
     const claimSlot = await steps.claim(execution.arn);
     await steps.capture(claimSlot.fence);
@@ -83,7 +87,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
 
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE ledger');
     await admin.end();
     await inDatabase('CREATE TABLE common_crypto_private_keys (key_id text, wrapper_key_id text)');
@@ -91,7 +95,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-rotation-rds-'));
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
     const { hostname, port } = new URL(server.url('ledger'));
-    rds = fakeRds({
+    rds = createFakeRds({
       now,
       calls: {
         DescribeDBInstances: (params, world) => {
@@ -101,10 +105,10 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
         },
       },
     });
-    rds.world.course = () => always('available', 100);
+    rds.world.course = () => holdStatus('available', 100);
     for (const id of ['app-db', 'ledger-db', 'restored-db']) rds.addInstance(id);
     served = await rds.serve();
-    sfn = await fakeStepFunctions(buildStateMachineArn(DEPLOYMENT, getBackupMachineName('acme')));
+    sfn = await startFakeStepFunctions(buildStateMachineArn(DEPLOYMENT, getBackupMachineName('acme')));
     sfn.onStart = backUp;
     Object.assign(process.env, {
       // All other services too: no test calls AWS itself.

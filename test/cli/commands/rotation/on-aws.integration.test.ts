@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { runCli } from '../../../support/cli/cli.ts';
-import { stepsFor, worldOnAws } from '../../../support/cli/on-aws.ts';
+import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
 
 test('a node in RDS is backed up there, and the answer says until when the new key must have been there', async () => {
-  await using on = await worldOnAws();
+  await using on = await startAwsFixture();
   on.fake.onStart = async (execution) => {
-    const steps = stepsFor(on.world, execution);
+    const steps = createExecutionSteps(on.world, execution);
     const claimSlot = await steps.claim(execution.arn);
     await steps.capture(claimSlot.fence);
     execution.succeed({ claimSlot, sealManifest: await steps.seal(claimSlot.fence) });

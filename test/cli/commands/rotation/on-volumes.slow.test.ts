@@ -6,7 +6,7 @@ import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/serv
 import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { asked, event, volumeDatabases } from '../../../support/sets/volume-databases.ts';
+import { appendEvent, queryValue, startVolumeDatabases } from '../../../support/sets/volume-databases.ts';
 
 const KEY = `1220${'5a'.repeat(32)}`;
 
@@ -40,9 +40,9 @@ describeWithPostgres('a key rotation of a database on a volume', () => {
   };
 
   beforeAll(async () => {
-    server = await volumeDatabases();
-    await event(server, 1000);
-    await asked(
+    server = await startVolumeDatabases();
+    await appendEvent(server, 1000);
+    await queryValue(
       server.url('participant'),
       `CREATE TABLE common_crypto_private_keys AS SELECT '${KEY}'::text AS key_id, NULL::text AS wrapper_key_id`,
     );

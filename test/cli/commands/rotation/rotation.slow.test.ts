@@ -11,8 +11,8 @@ import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { getLeaseKey } from '../../../../src/vault/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
-import { newKeys, toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { buildToyRun, createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const recordings = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithRecordings =
@@ -40,7 +40,7 @@ describeWithRecordings('a key rotation on the databases of a real Canton network
     return { exit, ...result() };
   };
   const inParticipant = async (sql: string) => {
-    const client = await connectTo(server.url('participant'));
+    const client = await connectPostgres(server.url('participant'));
     try {
       await client.query(sql);
     } finally {
@@ -71,7 +71,7 @@ ${more}`,
     server = await startThrowawayPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-rotation-'));
     await createKeyFile(join(cwd, 'signing-key.pem'));
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     for (const component of COMPONENTS) {
       await admin.query(`CREATE DATABASE ${component}`);
       const dump = join(recordings ?? '', 'canton', `a-${component}.dump`);
@@ -146,8 +146,8 @@ ${more}`,
 
   test('waits for no other run, and does not begin beside one', async () => {
     const vault = createFolderVault(join(cwd, 'vault'));
-    const run = toyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
-    await toySteps({ vault, keys: newKeys(), now: () => new Date() }, run).claim();
+    const run = buildToyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
+    await createToySteps({ vault, keys: generateKeys(), now: () => new Date() }, run).claim();
     const before = await setsNow();
     expect(await json('rotation', 'begin', '--key', SIGNING)).toMatchObject({ exit: 4, code: 'SLOT_RUNNING' });
     expect(await setsNow()).toBe(before);
@@ -183,7 +183,7 @@ ${more}`,
   });
 
   test('asks which node is meant where two have the key', async () => {
-    const admin = await connectTo(server.url('postgres'));
+    const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE twin TEMPLATE participant');
     await admin.end();
     const twin = `  - name: node-2

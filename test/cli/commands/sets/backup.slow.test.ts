@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { EndpointFault } from '../../../../src/cli/demo/network/validator-endpoint.ts';
-import { type CliWorld, cliWorld, ended } from '../../../support/cli/world.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { soon } from '../../../support/processes.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const built = existsSync(join(import.meta.dirname, '../../../../dist/ledgerhold.js'));
 const describeHere = built
@@ -15,12 +15,12 @@ const describeHere = built
   : (name: string, tests: () => void) => describe.skip(`${name} (dist is not built)`, tests);
 
 describeHere('backup of a validator at work', () => {
-  let world: CliWorld;
-  const cli: CliWorld['run'] = (args, env) => world.run(args, env);
+  let world: CliFixture;
+  const cli: CliFixture['run'] = (args, env) => world.run(args, env);
   const setsNow = async () => ((await cli(['sets'])).json['sets'] as { set: string }[]).length;
 
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
   });
   afterAll(() => world.stop());
 
@@ -53,9 +53,9 @@ describeHere('backup of a validator at work', () => {
   const claimed = async (slot: string, rateLimit: string) => {
     const yaml = world.yaml.replace('protocol: splice', `protocol: splice\n    rateLimit: ${rateLimit}`);
     const run = world.start(['backup', '--config', await world.config(`${slot}.yaml`, yaml), '--slot', slot]);
-    const result = ended(run);
+    const result = waitForResult(run);
     const lease = join(world.folder, 'vault/leases/validator-1', slot);
-    await soon(async () => existsSync(lease) || undefined, `a lease of ${slot}`);
+    await pollUntilDefined(async () => existsSync(lease) || undefined, `a lease of ${slot}`);
     return { run, result };
   };
 
@@ -138,7 +138,7 @@ describeHere('backup of a validator at work', () => {
   });
 
   test('a schema that is not known is sealed, and ends with 3', async () => {
-    const client = await connectTo(world.network.appUrl);
+    const client = await connectPostgres(world.network.appUrl);
     const schema = (
       await client.query("SELECT schemaname FROM pg_tables WHERE tablename = 'store_last_ingested_offsets'")
     ).rows[0].schemaname;

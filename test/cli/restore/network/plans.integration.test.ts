@@ -9,11 +9,11 @@ import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import { backupToy, newKeys } from '../../../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
 
 const BEGIN = Date.parse('2026-11-01T00:00:00Z');
 const DAY_MS = 86_400_000;
-const keys = newKeys();
+const keys = generateKeys();
 
 const time = (name: string, second: number): Counter => ({
   name,
@@ -67,7 +67,7 @@ async function backUp(node: string, ...readings: KnownReading[]): Promise<void> 
   clock += 3_600_000;
   const now = new Date(clock);
   const components = Run.shape.components.parse(readings.map(({ role }) => ({ component: role, role })));
-  await backupToy(
+  await runToyBackup(
     { vault: createFolderVault(join(folder, 'vault')), keys, protocol: canton, now: () => now },
     now.toISOString().replace('.000', ''),
     { node: NodeName.parse(node), protocol: 'canton', components },

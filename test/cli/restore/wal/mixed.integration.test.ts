@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
+import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
 
@@ -40,7 +40,7 @@ describe('databases in RDS and on own servers', () => {
     );
 
   beforeAll(async () => {
-    network = await rdsNetwork();
+    network = await startRdsNetwork();
     const { clock, folder } = network;
     archived = Math.ceil((clock.now - 900_000) / 1000) * 1000 - 1000;
     await writeFakeBackrest(join(folder, 'bin'), {

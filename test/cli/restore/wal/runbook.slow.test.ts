@@ -13,7 +13,7 @@ import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { hasBackrest } from '../../../support/postgres/archived.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { soon } from '../../../support/processes.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
 import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
 
 const TIMEOUT = 300_000;
@@ -40,7 +40,7 @@ const suite = (): void => {
     await sql(`INSERT INTO notes VALUES ('${note}')`);
     const name = await sql('SELECT pg_walfile_name(pg_switch_wal())');
     const isArchived = async () => (await sql(`SELECT last_archived_wal >= '${name}' FROM pg_stat_archiver`)) === 't';
-    await soon(async () => (await isArchived()) || undefined, `${name} is archived`, 50);
+    await pollUntilDefined(async () => (await isArchived()) || undefined, `${name} is archived`, 50);
     return name;
   }
 
@@ -84,7 +84,11 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
     const check = async () => (await cli('restore', 'check', join(out, 'network.json'))).exit;
     expect(await check()).toBe(3);
     await follow(plan.servers?.restore);
-    await soon(async () => (await sql('SELECT pg_is_in_recovery()')) === 'f' || undefined, 'the recovery ends', 50);
+    await pollUntilDefined(
+      async () => (await sql('SELECT pg_is_in_recovery()')) === 'f' || undefined,
+      'the recovery ends',
+      50,
+    );
     expect(await check()).toBe(0);
     expect((await cli('doctor')).stdout).toMatch(/a restore has left recovery_target/);
     await follow(plan.servers?.archive);
@@ -141,7 +145,7 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
       await start(join(folder, 'standby'), standbyPort);
       await archiveCommit('c');
       const hasCommit = async () => (await sql("SELECT count(*) FROM notes WHERE note = 'c'", standbyPort)) === '1';
-      await soon(async () => (await hasCommit()) || undefined, 'the standby follows', 50);
+      await pollUntilDefined(async () => (await hasCommit()) || undefined, 'the standby follows', 50);
       expect(await sql('SELECT pg_is_in_recovery()', standbyPort)).toBe('t');
       await sh('pg_ctl -w -D standby -m immediate stop');
       const healthy = (await cli('doctor')).stdout;

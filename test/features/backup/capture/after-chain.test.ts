@@ -5,8 +5,8 @@ import type { Captured } from '../../../../src/core/sets/receipts.ts';
 import { ChainNotSealed, withChainHeadNote } from '../../../../src/features/backup/capture/after-chain.ts';
 import { verifyChainCoverage } from '../../../../src/vault/sets/verify-chain-coverage.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { CHAIN_NODE, historyWorld } from '../../../support/chain/toy-history.ts';
-import { branch, grown } from '../../../support/chain/toy-network.ts';
+import { CHAIN_NODE, createHistoryFixture } from '../../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 
 const order = {} as CaptureOrder;
 const watch = { signal: new AbortController().signal, progress: () => {} };
@@ -23,11 +23,11 @@ const receipts = (notes: Record<string, string>) =>
 
 describe('a capture after a chain', () => {
   test('notes the history that was sealed before it began, not one that was sealed meanwhile', async () => {
-    const world = await historyWorld(6);
+    const world = await createHistoryFixture(6);
     await world.run('one');
     const { chain } = world.node;
     const goesOn = async () => {
-      world.node.chain = await grown(chain, 6, branch(3, 1));
+      world.node.chain = await extendChain(chain, 6, buildBranch(3, 1));
       await world.run('two');
     };
     const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
@@ -48,7 +48,7 @@ describe('a capture after a chain', () => {
 
 describe('which blocks a set of payloads covers', () => {
   async function noted() {
-    const world = await historyWorld(6);
+    const world = await createHistoryFixture(6);
     await world.run('one');
     const { notes } = await withChainHeadNote(CHAIN_NODE, world.vault, capture()).take(order, watch);
     return { vault: world.vault, notes };

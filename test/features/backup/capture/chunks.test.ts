@@ -15,9 +15,9 @@ import { expireSet } from '../../../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../../../src/vault/sets/retain.ts';
 import { verifyVault } from '../../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { newKeys, toyProtocol, toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const { identity, recipient } = await generateAgeIdentity();
 const encryption = createAgeEncryption([recipient]);
 const hour = (n: number) => new Date(Date.UTC(2026, 10, 1, n));
@@ -41,7 +41,7 @@ let size: ChunkSizes | undefined;
 async function backup(vault: MemoryVault, n: number, files: Files, recipients = 'one'): Promise<void> {
   const now = () => hour(n);
   progress = [];
-  const steps = toySteps({ vault, keys, now }, toyRun(now().toISOString().replace('.000', '')));
+  const steps = createToySteps({ vault, keys, now }, buildToyRun(now().toISOString().replace('.000', '')));
   const { captures } = steps.ports;
   const inPieces: Captures = {
     ...captures,
@@ -163,7 +163,11 @@ describe('an artifact in pieces', () => {
       await opened.promise;
       throw new Error('it has become shorter');
     };
-    const run = { ...toyRun('2026-11-01T00:00:00Z'), fence: Fence.parse(1), component: ComponentName.parse('app') };
+    const run = {
+      ...buildToyRun('2026-11-01T00:00:00Z'),
+      fence: Fence.parse(1),
+      component: ComponentName.parse('app'),
+    };
     const order = { ...run, role: 'app', prefix: 'sets/toy-1/runs/x/1/' };
     const form = { name: '.tar', content: 'toy', earlier: new Map(), recipients: sha256(Buffer.from('one')) };
     const pieces = [{ bytes: endless }, { bytes: broken }];
@@ -220,7 +224,7 @@ describe('retention of pieces', () => {
     await backup(vault, 0, { a: 'aaa' });
     const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';
     vault.objects.set(left, Buffer.from('unfinished'));
-    const steps = toySteps({ vault, keys, now: () => hour(1) }, toyRun('2026-11-01T01:00:00Z'));
+    const steps = createToySteps({ vault, keys, now: () => hour(1) }, buildToyRun('2026-11-01T01:00:00Z'));
     await steps.claim();
     await retain(vault, 1, hour(2));
     expect(stored(vault)).toContain(left);

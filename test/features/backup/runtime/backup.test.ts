@@ -11,10 +11,10 @@ import type { Protocol } from '../../../../src/protocols/protocol.ts';
 import { readLatestLease } from '../../../../src/vault/leases.ts';
 import { listManifestSeqs } from '../../../../src/vault/manifests.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { healthy, newKeys, toyCaptures, toyProtocol, toyRun } from '../../../support/sets/toy-sets.ts';
-import { emitted } from '../../../support/workflows.ts';
+import { buildToyRun, createToyCaptures, generateKeys, healthy, toyProtocol } from '../../../support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '../../../support/workflows.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');
 
 /** The real steps over a vault in memory; `during` is what a capture does before it ends. */
@@ -24,7 +24,7 @@ function world(
 ) {
   const vault = new MemoryVault();
   const log: string[] = [];
-  const toy = toyCaptures(vault, healthy, now);
+  const toy = createToyCaptures(vault, healthy, now);
   const captureOf = (component: string): LocalCapture => ({
     source: { kind: 'toy', at: `toy://${component}` },
     take: async (order, watch) => {
@@ -41,18 +41,18 @@ function world(
     vault,
     clock: { now },
     signer: keys.signer,
-    holderGone: () => false,
+    isHolderGone: () => false,
     lookupProtocol: () => protocol,
     captures: createLocalCaptures(captureOf, () => {}),
   };
   return {
     vault,
     log,
-    runtime: createBackupRuntime(emitted('backup'), ports, ({ step, kind }) => log.push(`${kind} ${step}`)),
+    runtime: createBackupRuntime(loadBuiltWorkflow('backup'), ports, ({ step, kind }) => log.push(`${kind} ${step}`)),
   };
 }
 
-const run = toyRun('2026-11-01T00:00:00Z');
+const run = buildToyRun('2026-11-01T00:00:00Z');
 const sideBySide: Protocol = { ...toyProtocol, order: [] };
 const options = { executionId: 'test-1' };
 const manifests = (vault: MemoryVault) => listManifestSeqs(vault, run.node);

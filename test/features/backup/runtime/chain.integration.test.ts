@@ -4,12 +4,12 @@ import { KmsUnavailable } from '../../../../src/core/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
 import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
 import { loadTrustedKeys } from '../../../../src/vault/trust.ts';
-import { CHAIN_NODE, type HistoryWorld, historyWorld } from '../../../support/chain/toy-history.ts';
-import { branch, grown } from '../../../support/chain/toy-network.ts';
-import { toyChain } from '../../../support/chain/writer.ts';
+import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { buildToyChain } from '../../../support/chain/writer.ts';
 
 /** Every law of a history: from genesis, no gap, no overlap, linked, and each file holds exactly those blocks. */
-async function expectSound({ vault, node, records }: HistoryWorld): Promise<void> {
+async function expectSound({ vault, node, records }: HistoryFixture): Promise<void> {
   let next = 0;
   for (const { file, start, end } of await records()) {
     expect(start.number).toBe(next);
@@ -23,7 +23,7 @@ async function expectSound({ vault, node, records }: HistoryWorld): Promise<void
 
 describe('a run over a chain', () => {
   test('exports from genesis in files, and a second one at its slot does nothing', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, orphaned: 0, head: 9 });
     await expectSound(it);
     const names = (await it.records()).map(({ file }) => file.name);
@@ -34,7 +34,7 @@ describe('a run over a chain', () => {
   });
 
   test('asks a KMS that is throttled at the seal again', async () => {
-    const it = await historyWorld(3);
+    const it = await createHistoryFixture(3);
     const sign = jest.spyOn(it.keys.signer, 'sign');
     sign.mockRejectedValueOnce(new KmsUnavailable('a key', 'ThrottlingException'));
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, head: 2 });
@@ -43,30 +43,30 @@ describe('a run over a chain', () => {
   });
 
   test('goes on from the last block of the history', async () => {
-    const it = await historyWorld(3);
+    const it = await createHistoryFixture(3);
     await it.run('one');
-    it.node.chain = await grown(it.node.chain, 3, branch(3, 1));
+    it.node.chain = await extendChain(it.node.chain, 3, buildBranch(3, 1));
     expect((await it.run('two')).sealChain).toMatchObject({ seq: 2, records: 1, head: 5 });
     await expectSound(it);
     expect((await it.run('three')).sealChain).toMatchObject({ seq: 3, records: 0, head: 5 });
   });
 
   test('takes whole files of an earlier attempt over, and exports the others', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {
       if (number === 6) throw new Error('killed');
     };
     await expect(it.run('one')).rejects.toThrow('killed');
     const asked: number[] = [];
     it.node.onBlock = (number) => asked.push(number);
-    it.node.chain = await grown(it.node.chain, 10, branch(1, 1));
+    it.node.chain = await extendChain(it.node.chain, 10, buildBranch(1, 1));
     expect((await it.run('one')).sealChain).toMatchObject({ seq: 1, records: 3, head: 10 });
     expect(asked).toEqual([4, 5, 6, 7, 8, 9, 10]);
     await expectSound(it);
   });
 
   test('takes whole files of an earlier slot over that was broken off, and reads on from there', async () => {
-    const it = await historyWorld(10, { compression: 'zstd' });
+    const it = await createHistoryFixture(10, { compression: 'zstd' });
     it.node.onBlock = (number) => {
       if (number === 9) throw new Error('killed');
     };
@@ -87,7 +87,7 @@ describe('a run over a chain', () => {
   });
 
   test('exports again what an earlier slot left and somebody has changed since', async () => {
-    const it = await historyWorld(8);
+    const it = await createHistoryFixture(8);
     it.node.onBlock = (number) => {
       if (number === 7) throw new Error('killed');
     };
@@ -101,12 +101,12 @@ describe('a run over a chain', () => {
   });
 
   test('takes over nothing that the history once had and has taken out', async () => {
-    const it = await historyWorld(8);
+    const it = await createHistoryFixture(8);
     await it.run('one');
     const first = it.node.chain;
-    it.node.chain = await grown(first, 6, branch(3, 2));
+    it.node.chain = await extendChain(first, 6, buildBranch(3, 2));
     await it.run('two');
-    it.node.chain = await grown(first, 8, branch(2, 1));
+    it.node.chain = await extendChain(first, 8, buildBranch(2, 1));
     expect((await it.run('three')).sealChain).toMatchObject({ orphaned: 2, head: 9 });
     expect((await it.records()).map(({ file }) => file.name)).toEqual([
       'one-block-0-3.rlp',
@@ -116,8 +116,8 @@ describe('a run over a chain', () => {
   });
 
   test('a file of other blocks under the name that is wanted stays, and the new one is told apart', async () => {
-    const it = await historyWorld(4);
-    const foreign = Buffer.concat((await toyChain(branch(4, 2))).blocks as Uint8Array[]);
+    const it = await createHistoryFixture(4);
+    const foreign = Buffer.concat((await buildToyChain(buildBranch(4, 2))).blocks as Uint8Array[]);
     it.vault.objects.set(`chain/${CHAIN_NODE}/one-block-0-3.rlp`, foreign);
     await it.run('one');
     expect((await it.records()).map(({ file }) => file.name)).toEqual(['one-block-0-3-2.rlp']);
@@ -126,9 +126,9 @@ describe('a run over a chain', () => {
   });
 
   test('a reorganisation below the last end takes records out of the history, and exports what took their place', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     await it.run('one');
-    it.node.chain = await grown(it.node.chain, 6, branch(6, 2));
+    it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
     expect((await it.run('two')).sealChain).toMatchObject({ seq: 2, records: 2, orphaned: 2, head: 11 });
     await expectSound(it);
     const { entries } = await readHistory(it.vault, CHAIN_NODE);
@@ -136,8 +136,8 @@ describe('a run over a chain', () => {
   });
 
   test('a reorganisation while a file is read leaves no file', async () => {
-    const it = await historyWorld(4);
-    const other = await grown(it.node.chain, 2, branch(2, 2));
+    const it = await createHistoryFixture(4);
+    const other = await extendChain(it.node.chain, 2, buildBranch(2, 2));
     it.node.onBlock = (number) => {
       if (number === 2) it.node.chain = other;
     };
@@ -147,10 +147,10 @@ describe('a run over a chain', () => {
   });
 
   test('a reorganisation between the agreement and the first file leaves no file', async () => {
-    const it = await historyWorld(4);
+    const it = await createHistoryFixture(4);
     await it.run('one');
-    it.node.chain = await grown(it.node.chain, 4, branch(4, 1));
-    const other = await grown(it.node.chain, 2, branch(6, 2));
+    it.node.chain = await extendChain(it.node.chain, 4, buildBranch(4, 1));
+    const other = await extendChain(it.node.chain, 2, buildBranch(6, 2));
     it.node.onHashes = () => {
       if (it.vault.objects.has(`chain/${CHAIN_NODE}/runs/two/1/agreement.json`)) it.node.chain = other;
     };
@@ -159,8 +159,8 @@ describe('a run over a chain', () => {
   });
 
   test('a reorganisation after the last file was read seals nothing', async () => {
-    const it = await historyWorld(10);
-    const other = await grown(it.node.chain, 9, branch(1, 2));
+    const it = await createHistoryFixture(10);
+    const other = await extendChain(it.node.chain, 9, buildBranch(1, 2));
     it.node.onHashes = () => {
       if (it.vault.objects.has(`chain/${CHAIN_NODE}/records/one-block-8-9.rlp.json`)) it.node.chain = other;
     };
@@ -172,7 +172,7 @@ describe('a run over a chain', () => {
     ['a record', `records/one-block-4-7.rlp.json`, 'the records of this slot lead to block 3'],
     ['a file', 'one-block-4-7.rlp', 'one-block-4-7.rlp is missing'],
   ])('%s that somebody removes before the seal is missed, and nothing is sealed', async (_, name, message) => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     it.node.onBlock = (number) => {
       if (number === 9) it.vault.objects.delete(`chain/${CHAIN_NODE}/${name}`);
     };
@@ -182,9 +182,9 @@ describe('a run over a chain', () => {
   });
 
   test('records are taken out by the word of the validators, and not by the monitor’s alone', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     await it.run('one');
-    it.node.chain = await grown(it.node.chain, 6, branch(6, 2));
+    it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
     it.doubt();
     await expect(it.run('two')).rejects.toMatchObject({ name: 'ConsensusStalled' });
     const { entries } = await readHistory(it.vault, CHAIN_NODE);
@@ -192,9 +192,9 @@ describe('a run over a chain', () => {
   });
 
   test('what the chain calls a record’s end by now is in the agreement', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     await it.run('one');
-    it.node.chain = await grown(it.node.chain, 6, branch(6, 2));
+    it.node.chain = await extendChain(it.node.chain, 6, buildBranch(6, 2));
     await it.run('two');
     const agreement = await readAgreement(it.vault, { node: CHAIN_NODE, slot: 'two', fence: 1 });
     const { hashes } = it.node.chain;
@@ -202,7 +202,7 @@ describe('a run over a chain', () => {
   });
 
   test('a node that is behind the history changes nothing', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     await it.run('one');
     it.node.chain = { blocks: it.node.chain.blocks.slice(0, 7), hashes: it.node.chain.hashes.slice(0, 7) };
     await expect(it.run('two')).rejects.toMatchObject({ name: 'NodeBehind' });
@@ -210,28 +210,28 @@ describe('a run over a chain', () => {
   });
 
   test('a node of another chain is refused by name', async () => {
-    const it = await historyWorld(4);
+    const it = await createHistoryFixture(4);
     await it.run('one');
-    it.node.chain = await toyChain(branch(8, 3));
+    it.node.chain = await buildToyChain(buildBranch(8, 3));
     await expect(it.run('two')).rejects.toMatchObject({ name: 'AnotherChain' });
   });
 
   test('a node of another, shorter chain is refused by name, though its genesis is the same', async () => {
-    const it = await historyWorld(10);
+    const it = await createHistoryFixture(10);
     await it.run('one');
     const first = it.node.chain;
-    it.node.chain = await grown(first, 1, branch(6, 3));
+    it.node.chain = await extendChain(first, 1, buildBranch(6, 3));
     await expect(it.run('two')).rejects.toMatchObject({
       name: 'AnotherChain',
       message: expect.stringContaining(`in the history it is ${first.hashes[1]}`),
     });
     // Of one that has only left its newest blocks, and has fewer for now, nothing is said but that.
-    it.node.chain = await grown(first, 5, branch(2, 3));
+    it.node.chain = await extendChain(first, 5, buildBranch(2, 3));
     await expect(it.run('three')).rejects.toMatchObject({ name: 'NodeBehind' });
   });
 
   test.each(['gzip', 'zstd'] as const)('stores files compressed by %s, and takes them over', async (compression) => {
-    const it = await historyWorld(6, { compression });
+    const it = await createHistoryFixture(6, { compression });
     it.node.onBlock = (number) => {
       if (number === 5) throw new Error('killed');
     };
@@ -259,13 +259,13 @@ const acts: fc.Arbitrary<Act[]> = fc.array(
 test('over all histories of appends, reorganisations, crashes and restarts the records are gapless, linked and exact', async () => {
   await fc.assert(
     fc.asyncProperty(acts, async (history) => {
-      const it = await historyWorld(5);
+      const it = await createHistoryFixture(5);
       let blocks = 0;
       for (const [n, { keep, more, dieAt, slot }] of history.entries()) {
         const length = it.node.chain.blocks.length;
         const stay = keep > 9 ? length : Math.max(1, Math.min(length, Math.floor((length * keep) / 10)));
         // Never shorter than before: a node that is behind is another test.
-        it.node.chain = await grown(it.node.chain, stay, branch(length - stay + more, n + 2));
+        it.node.chain = await extendChain(it.node.chain, stay, buildBranch(length - stay + more, n + 2));
         it.node.onBlock = () => {
           if (blocks++ === dieAt) throw new Error('killed');
         };

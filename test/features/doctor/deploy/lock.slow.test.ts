@@ -10,12 +10,12 @@ import { readBucketLocks } from '../../../../src/aws/account-before-deploy.ts';
 import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';
-import { describeWith } from '../../../support/emulators/emulator.ts';
+import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../support/emulators/ministack.ts';
 
 const KEY = `arn:aws:kms:${REGION}:${ACCOUNT}:key/00000000-0000-4000-8000-000000000001`;
 
-describeWith('ministack', 'Object Lock of a retained vault', (python) => {
+describeWithEmulator('ministack', 'Object Lock of a retained vault', (python) => {
   let ministack: Ministack;
   let s3: S3Client;
 

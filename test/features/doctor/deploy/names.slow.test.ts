@@ -10,7 +10,7 @@ import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import type { Finding } from '../../../../src/features/doctor/check.ts';
 import { collectFindingsIfPermitted, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createNamesCheck } from '../../../../src/features/doctor/deploy/names.ts';
-import { describeWith } from '../../../support/emulators/emulator.ts';
+import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
 import { type Ministack, startMinistack } from '../../../support/emulators/ministack.ts';
 
 const CONFIG = `
@@ -26,7 +26,7 @@ members: [{ id: bank-a, account: '222222222222', bucket: bank-a-files, region: e
 const SECRET = 'ledgerhold/acme/validator-1/identities';
 const ROLE = 'ledgerhold-acme_Delivery';
 
-describeWith('ministack', 'the names of a network in an account', (python) => {
+describeWithEmulator('ministack', 'the names of a network in an account', (python) => {
   let ministack: Ministack;
   let clients: ReturnType<typeof clientsOf>;
 

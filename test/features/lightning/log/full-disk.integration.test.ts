@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
 import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import { describeWithMount, onSmallDisk } from '../../../support/small-disk.ts';
+import { describeWithMount, withSmallDisk } from '../../../support/small-disk.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 
@@ -12,7 +12,7 @@ describeWithMount('a full disk', () => {
   test('makes the node wait, and nothing that was acknowledged is lost', async () => {
     const parent = mkdtempSync(join(tmpdir(), 'ledgerhold-full-disk-'));
     const disk = join(parent, 'disk');
-    await onSmallDisk(disk, '200k', async () => {
+    await withSmallDisk(disk, '200k', async () => {
       const filler = join(disk, 'filler');
       writeFileSync(filler, Buffer.alloc(60_000));
       const here = new LogHere(disk);
@@ -46,7 +46,7 @@ describeWithMount('a full disk', () => {
     using here = new LogHere();
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');
-    await onSmallDisk(disk, '64k', async () => {
+    await withSmallDisk(disk, '64k', async () => {
       const options = { folder: here.folder, files: listLogFiles(here.folder), to: join(disk, 'rebuilt') };
       expect(() => rebuildDatabase(options)).toThrow(
         expect.objectContaining({ name: 'Error', message: 'database or disk is full' }),

@@ -14,7 +14,7 @@ describe('a log', () => {
     here.loseJournal();
     rmSync(join(here.folder, 'acknowledged'));
     truncateSync(join(here.folder, '1.log'), second + 50);
-    expect(await here.with(({ newest, currentFileBytes: grown }) => [newest, grown])).toEqual([2, second]);
+    expect(await here.with(({ newest, currentFileBytes }) => [newest, currentFileBytes])).toEqual([2, second]);
     await here.write([addsChannel(3), addsChannel(4)]);
     expect(await here.newest()).toBe(4);
   });

@@ -33,7 +33,7 @@ describe('the config of lightningd', () => {
     expect(
       ['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => getLastOptionValue(config.options, name)),
     ).toEqual(['given', 'b', '/p', '']);
-    expect(config.options.find(({ name }) => name === 'important-plugin')?.place).toBe(
+    expect(config.options.find(({ name }) => name === 'important-plugin')?.location).toBe(
       join(home, '.lightning/more/plugins:1'),
     );
   });

@@ -4,7 +4,7 @@ import { createMessageSplitter, parseMessage } from '../../../../src/features/li
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
 import { ModelNode } from '../../../fakes/lightning/node.ts';
-import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
+import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
 
 describe('the plugin', () => {
@@ -20,9 +20,9 @@ describe('the plugin', () => {
   };
 
   const startPlugin = () =>
-    pluginHere({
+    startInProcessPlugin({
       startWorker: () => {
-        const worker = workerHere({ open: async () => target, pause });
+        const worker = startInProcessWorker({ open: async () => target, pause });
         workers.push(worker);
         return worker;
       },

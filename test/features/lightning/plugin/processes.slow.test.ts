@@ -2,12 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { contents } from '../../../fakes/lightning/contents.ts';
+import { dumpDatabaseContents } from '../../../fakes/lightning/contents.ts';
 import { GuardedNode } from '../../../fakes/lightning/guarded-node.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
-import { numbers } from '../../../support/numbers.ts';
-import { soon } from '../../../support/processes.ts';
+import { createSeededRandom } from '../../../support/numbers.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
 
 const isGone = (pid: number) => async (): Promise<true | undefined> => {
   try {
@@ -24,13 +24,16 @@ describe('the plugin, its worker and a replica', () => {
     const { node } = guarded;
     await node.start();
     await node.change(SCHEMA);
-    const worker = await soon(() => guarded.plugin.workerId(), 'a worker');
+    const worker = await pollUntilDefined(() => guarded.plugin.workerId(), 'a worker');
     process.kill(worker, 'SIGKILL');
     // The largest change that a real node was seen to make.
     await node.change([`INSERT INTO invoices (text) VALUES ('${'"{\\'.repeat(666_666)}')`]);
     await guarded.killReplica();
     const changed = node.change([INVOICE]);
-    await soon(async () => node.log.find((line) => line.startsWith('this node waits')), 'a line in the log');
+    await pollUntilDefined(
+      async () => node.log.find((line) => line.startsWith('this node waits')),
+      'a line in the log',
+    );
     expect(node.version).toBe(2);
     await guarded.startReplica();
     await changed;
@@ -41,14 +44,14 @@ describe('the plugin, its worker and a replica', () => {
   test('SIGKILL to the plugin within a change ends the node, too, without a commit', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
-    const worker = await soon(() => plugin.workerId(), 'a worker');
+    const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');
     await guarded.killReplica();
     const changed = node.change([INVOICE]).catch((error: unknown) => error);
     plugin.kill();
     expect(await plugin.ended).toBe('SIGKILL');
     await changed;
     expect(node.version).toBe(1);
-    await soon(isGone(worker), 'the end of the worker');
+    await pollUntilDefined(isGone(worker), 'the end of the worker');
   });
 
   test('outlive every signal that they can: lightningd would go on without them', async () => {
@@ -64,13 +67,13 @@ describe('the plugin, its worker and a replica', () => {
   test('lose nothing when they are killed at any moment of a change', async () => {
     await using guarded = await GuardedNode.create();
     const { node } = await started(guarded);
-    const random = numbers(1);
+    const random = createSeededRandom(1);
     const kills = {
       plugin: async () => {
         guarded.plugin.kill();
         await guarded.plugin.ended;
       },
-      worker: async () => process.kill(await soon(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL'),
+      worker: async () => process.kill(await pollUntilDefined(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL'),
       replica: async () => {
         await guarded.killReplica();
         await guarded.startReplica();
@@ -85,7 +88,7 @@ describe('the plugin, its worker and a replica', () => {
       await node.change([INVOICE]);
     }
     const restored = new DatabaseSync(await guarded.restore());
-    expect(contents(restored)).toEqual(contents(node.database));
+    expect(dumpDatabaseContents(restored)).toEqual(dumpDatabaseContents(node.database));
     expect(node.version).toBeGreaterThanOrEqual(10);
     restored.close();
   });
@@ -95,7 +98,7 @@ describe('the plugin, its worker and a replica', () => {
     const { node } = await started(guarded);
     await guarded.killReplica();
     await node.change([INVOICE]);
-    process.kill(await soon(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL');
+    process.kill(await pollUntilDefined(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL');
     await node.change([INVOICE]);
     const { plugin } = guarded;
     plugin.kill();
@@ -105,17 +108,17 @@ describe('the plugin, its worker and a replica', () => {
     await node.change([INVOICE]);
     expect(node.version).toBe(4);
     const restored = new DatabaseSync(await guarded.restore());
-    expect(contents(restored)).toEqual(contents(node.database));
+    expect(dumpDatabaseContents(restored)).toEqual(dumpDatabaseContents(node.database));
     restored.close();
   });
 
   test('end when lightningd is gone', async () => {
     await using guarded = await GuardedNode.create();
     const { node, plugin } = await started(guarded);
-    const worker = await soon(() => plugin.workerId(), 'a worker');
+    const worker = await pollUntilDefined(() => plugin.workerId(), 'a worker');
     node.kill();
     expect(await plugin.ended).toBe('exit code 0');
-    await soon(isGone(worker), 'the end of the worker');
+    await pollUntilDefined(isGone(worker), 'the end of the worker');
   });
 });
 

@@ -2,16 +2,16 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { createMessageSplitter, parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
 import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
-import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
-import { sessions, whenRecorded } from '../../../fakes/lightning/recordings.ts';
+import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
+import { describeWithLightningRecordings, readRecordedSessions } from '../../../fakes/lightning/recordings.ts';
 
-whenRecorded('the plugin, with what a real lightningd sent', () => {
+describeWithLightningRecordings('the plugin, with what a real lightningd sent', () => {
   test.each(['a', 'b', 'c-A', 'd-B'])('%s: answers each request once, and the target has each change', async (name) => {
     const target = new MemoryTarget();
     if (name === 'b') target.writes.push({ version: 42, statements: [''] });
-    const startWorker = () => workerHere({ open: async () => target, pause: () => turn() });
-    for (const requests of sessions(name)) {
-      const plugin = pluginHere({ startWorker, pause: () => turn() });
+    const startWorker = () => startInProcessWorker({ open: async () => target, pause: () => turn() });
+    for (const requests of readRecordedSessions(name)) {
+      const plugin = startInProcessPlugin({ startWorker, pause: () => turn() });
       const cut = createMessageSplitter();
       const answers: unknown[] = [];
       plugin.output.on('data', (chunk: Buffer) => answers.push(...cut(chunk).map((each) => parseMessage(each).id)));

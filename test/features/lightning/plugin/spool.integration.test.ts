@@ -10,9 +10,9 @@ import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/p
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport } from '../../../../src/features/lightning/ports.ts';
 import { writeVaultVersion } from '../../../../src/features/lightning/replica/in-vault.ts';
-import { contents } from '../../../fakes/lightning/contents.ts';
+import { dumpDatabaseContents } from '../../../fakes/lightning/contents.ts';
 import { ModelNode } from '../../../fakes/lightning/node.ts';
-import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
+import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
 import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
 import { ReplicaHere } from '../replica/replica-here.ts';
 
@@ -38,10 +38,10 @@ describe('a node that may go on without its replica', () => {
       const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
       const open = async (_life: unknown, report: NodeReport) =>
         performHandshake(await current.connect(), spooling, report);
-      worker = workerHere({ open, pause: () => sleep(1), spooling });
+      worker = startInProcessWorker({ open, pause: () => sleep(1), spooling });
       return worker;
     };
-    const startPlugin = () => pluginHere({ startWorker, pause: () => sleep(1) });
+    const startPlugin = () => startInProcessPlugin({ startWorker, pause: () => sleep(1) });
     node = new ModelNode({ file: ':memory:', startPlugin });
     await node.start();
     await node.change(SCHEMA);
@@ -57,7 +57,7 @@ describe('a node that may go on without its replica', () => {
     await reader.download(join(home, 'restored'));
     await reader.close();
     const database = new DatabaseSync(join(home, 'restored'));
-    const found = contents(database);
+    const found = dumpDatabaseContents(database);
     database.close();
     rmSync(join(home, 'restored'));
     return found;
@@ -77,7 +77,7 @@ describe('a node that may go on without its replica', () => {
     await logged('the replica has every change again');
     await node.change([INVOICE]);
     expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
-    expect(await restored()).toEqual(contents(node.database));
+    expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
   test('goes on with it when its worker is killed, and waits when it was started anew itself', async () => {
@@ -93,7 +93,7 @@ describe('a node that may go on without its replica', () => {
     expect(inspectSpool(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
     await replica.start();
     await changed;
-    expect(await restored()).toEqual(contents(node.database));
+    expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
   test('waits when the spool is full', async () => {
@@ -107,7 +107,7 @@ describe('a node that may go on without its replica', () => {
     expect(node.version).toBe(3);
     await replica.start();
     await changed;
-    expect(await restored()).toEqual(contents(node.database));
+    expect(await restored()).toEqual(dumpDatabaseContents(node.database));
   });
 
   test('always waits again once its operator wants that, and the replica then knows it', async () => {

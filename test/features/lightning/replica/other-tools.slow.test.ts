@@ -7,7 +7,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
 import { computePin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { soon } from '../../../support/processes.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import type { ChildOptions } from './child.ts';
@@ -86,7 +86,7 @@ describe('where other tools lose a node’s state', () => {
       // Logs that wait for their snapshot: it is being made.
       if ((await alice.status()).logSize > 20_000) during += 1;
     }
-    await soon(async () => (await alice.status()).compactedAt, 'a compaction');
+    await pollUntilDefined(async () => (await alice.status()).compactedAt, 'a compaction');
     expect(during).toBeGreaterThan(0);
   });
 

@@ -10,20 +10,20 @@ import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/hi
 import { backUpChain } from '../../../support/chain/backup.ts';
 import { startClique } from '../../../support/chain/clique.ts';
 import {
+  createTempFolder,
   describeWithGeth,
+  dumpGenesis,
   type GethNode,
-  genesisOf,
-  geth,
-  scratch,
+  runGeth,
+  sendTransactions,
   startDev,
   startGeth,
-  transact,
-  untilBlock,
+  waitForBlock,
 } from '../../../support/chain/geth.ts';
 import { runCli } from '../../../support/cli/cli.ts';
-import { newKeys } from '../../../support/sets/toy-sets.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
-const keys = newKeys();
+const keys = generateKeys();
 
 interface RealChain {
   readonly vault: Vault;
@@ -58,14 +58,14 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
   let chain: RealChain;
   /** The same, with files that the client cannot read as they lie. */
   let packed: Vault;
-  let folder: Awaited<ReturnType<typeof scratch>>;
+  let folder: Awaited<ReturnType<typeof createTempFolder>>;
   const datadir = () => join(folder.path, 'datadir');
 
   beforeAll(async () => {
-    folder = await scratch();
+    folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const node = await startDev(binary, datadir());
-    await transact(node, 70);
+    await sendTransactions(node, 70);
     const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'none', blocksPerFile: 25 } as const;
     const { sealChain } = await backUpChain([node], settings);
     const head = await headOf(node, sealChain?.head ?? -1);
@@ -73,14 +73,14 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     await backUpChain([node], { ...settings, vault: packed, compression: 'zstd' });
     await node.stop();
     const genesis = join(folder.path, 'genesis.json');
-    await writeFile(genesis, await genesisOf(binary, datadir()));
+    await writeFile(genesis, await dumpGenesis(binary, datadir()));
     chain = { vault, genesis, head };
   });
   afterAll(async () => folder[Symbol.asyncDispose]());
 
   test('is exported byte for byte as the client exports it', async () => {
     const file = join(folder.path, 'theirs.rlp');
-    await geth(binary, ['--datadir', datadir(), 'export', file, '0', String(chain.head.number)]);
+    await runGeth(binary, ['--datadir', datadir(), 'export', file, '0', String(chain.head.number)]);
     const ours = await Promise.all((await filesOf(chain.vault)).map((each) => readFile(each)));
     expect(ours).toHaveLength(3);
     expect(Buffer.concat(ours).equals(await readFile(file))).toBe(true);
@@ -118,9 +118,8 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const { steps } = JSON.parse(await readFile(join(cwd, 'plan.json'), 'utf8'));
     expect(steps.map(({ run }: { run: string }) => run.split(' ')[0])).toContain('zstd');
     const script = steps.map(({ run }: { run: string }) => run).join('\n');
-    const { status, stderr: said } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env })
-      .ended;
-    expect([status, said.slice(-500)]).toEqual([0, expect.anything()]);
+    const { status, stderr } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env }).ended;
+    expect([status, stderr.slice(-500)]).toEqual([0, expect.anything()]);
     const node = await startGeth(binary, join(cwd, 'by hand'), ['--nodiscover', '--maxpeers', '0']);
     expect(await headOf(node, chain.head.number)).toEqual(chain.head);
     await node.stop();
@@ -163,14 +162,14 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
   test('is agreed on by all of them, exported, and restored to the same head and state root', async () => {
-    await using folder = await scratch();
+    await using folder = await createTempFolder();
     const vault = createFolderVault(join(folder.path, 'vault'));
     const network = await startClique(binary, folder.path);
     const [node] = network.nodes;
     if (node === undefined) throw new Error('no signer');
     try {
-      await untilBlock(node, 3);
-      await transact(node, 3);
+      await waitForBlock(node, 3);
+      await sendTransactions(node, 3);
       const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'zstd', blocksPerFile: 4 } as const;
       const { sealChain } = await backUpChain(network.nodes, settings);
       const head = await headOf(node, sealChain?.head ?? -1);

@@ -9,7 +9,7 @@ import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { loadTestContext } from '../../../support/context.ts';
 import { type DeployedNetwork, deployNetwork } from '../../../support/restore/deployed-rds.ts';
-import { toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
+import { buildToyRun, createToySteps } from '../../../support/sets/toy-sets.ts';
 
 const BANK = { node: NodeName.parse('bank'), component: ComponentName.parse('participant') };
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret';
@@ -45,9 +45,14 @@ test.each([
   await using network = await deployNetwork(inFargate(url));
   const { vault, keys, now } = network;
   const components = [{ component: BANK.component, role: 'participant' }];
-  const steps = toySteps(
+  const steps = createToySteps(
     { vault, keys, now, protocol: getProtocol('canton') },
-    toyRun('first', { network: 'acme' as RestorePlan['network'], node: BANK.node, protocol: 'canton', components }),
+    buildToyRun('first', {
+      network: 'acme' as RestorePlan['network'],
+      node: BANK.node,
+      protocol: 'canton',
+      components,
+    }),
   );
   steps.ports.captures.source = () => ({ kind: 'postgres', at: captured });
   await steps.claim();

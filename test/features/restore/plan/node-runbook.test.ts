@@ -46,7 +46,7 @@ const planned = {
   plan,
   names: new Map(),
   file: 'plan.json',
-  misfits: [],
+  conflicts: [],
   passedOver: [],
   full: false,
   now: new Date(at),
@@ -102,7 +102,7 @@ test('the night of one node has its commands in order, and the times of the last
 
 test('what would fork the network comes first', () => {
   const misfits = ['sync/sequencer: it is 3 s behind bank/participant'];
-  const lines = formatNodeRunbook({ planned: { ...planned, misfits }, undo: undefined });
+  const lines = formatNodeRunbook({ planned: { ...planned, conflicts: misfits }, undo: undefined });
   const [title, warning, ...rest] = lines.slice(lines.indexOf('## Do not')).filter((line) => line !== '');
   expect([title, rest[0]]).toEqual(['## Do not', `- ${misfits[0]}`]);
   expect(warning).toContain('--lost bank');

@@ -17,12 +17,12 @@ import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { createTestVaultContext, loadTestContext } from '../../../support/context.ts';
 import { assertMatchesSchema } from '../../../support/json-result.ts';
-import { backupToy, newKeys, reading } from '../../../support/sets/toy-sets.ts';
+import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
 
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z'];
 const NOW = '2026-11-02T00:00:00Z';
 const ROLES = ['app', 'participant'];
-const keys = newKeys();
+const keys = generateKeys();
 
 let cwd = '';
 const createOptions = () => ({ cwd, env: {}, clock: { now: () => new Date(NOW) } });
@@ -53,13 +53,13 @@ nodes:
   );
   const components = Run.shape.components.parse(ROLES.map((role) => ({ component: role, role })));
   for (const [index, slot] of SLOTS.entries()) {
-    await backupToy(
+    await runToyBackup(
       { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now: () => new Date(slot) },
       slot,
       { node: NodeName.parse('bank'), protocol: 'canton', components },
       {
-        app: reading('app', 'ingested-offset', 10 * index + 5),
-        participant: reading('participant', 'ledger-end', 10 * index + 7),
+        app: buildReading('app', 'ingested-offset', 10 * index + 5),
+        participant: buildReading('participant', 'ledger-end', 10 * index + 7),
       },
     );
   }
@@ -135,7 +135,13 @@ describe('checkRestore', () => {
       createdAt: Instant.parse(NOW),
       network: 'toy-net',
       moves: [
-        { id: 'bank/app', from: 'old', to, gone: { kind: 'stopped' }, reading: reading('app', 'ingested-offset', 5) },
+        {
+          id: 'bank/app',
+          from: 'old',
+          to,
+          gone: { kind: 'stopped' },
+          reading: buildReading('app', 'ingested-offset', 5),
+        },
       ],
       promote: [],
       start: [],

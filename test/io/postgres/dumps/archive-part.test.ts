@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { openArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
 import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
-import { collect, cut } from '../../../support/bytes.ts';
+import { collect, splitIntoChunks } from '../../../support/bytes.ts';
 
 const entries = [
   { kind: 'ENCODING', tag: 'ENCODING', sql: "SET client_encoding = 'UTF8';\n" },
@@ -22,7 +22,7 @@ describe('a part of an archive', () => {
     'is an archive of version 1.%i again, with other SQL where that was asked for',
     async (minor) => {
       const whole = writeArchive({ minor, compression: 'none', entries });
-      const archive = await openArchive(cut(whole, 100));
+      const archive = await openArchive(splitIntoChunks(whole, 100));
       expect(archive.head.entries.map(({ owner, needs }) => [owner, needs])).toEqual(
         entries.map(() => ['owner', [7, 8]]),
       );
@@ -34,14 +34,16 @@ describe('a part of an archive', () => {
         { entry: rows },
       ];
       const part = await collect(archive.streamEntries(wanted));
-      const again = await openArchive(cut(part, 100));
+      const again = await openArchive(splitIntoChunks(part, 100));
       expect(again.head.entries.map(({ tag, sql }) => [tag, sql])).toEqual([
         ['ENCODING', entries[0]?.sql],
         ['box', `SELECT 1;\n${entries[1]?.sql}`],
         ['box', ''],
       ]);
       await again.close();
-      const { facts } = await readDump('pg_dump-custom', cut(part, 100), [{ table: 'box', columns: ['id'] }]);
+      const { facts } = await readDump('pg_dump-custom', splitIntoChunks(part, 100), [
+        { table: 'box', columns: ['id'] },
+      ]);
       expect(facts).toEqual({ box: [{ schema: 'app', status: 'rows', rows: [{ id: '7' }] }] });
     },
   );
@@ -50,7 +52,7 @@ describe('a part of an archive', () => {
     let open = true;
     const source = async function* () {
       try {
-        yield* cut(writeArchive({ minor: 14, compression: 'none', entries }), 50);
+        yield* splitIntoChunks(writeArchive({ minor: 14, compression: 'none', entries }), 50);
       } finally {
         open = false;
       }

@@ -3,7 +3,7 @@ import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../src/core/sets/facts
 import { createDumpReader, createDumpTee, readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
-import { collect, cut } from '../../../support/bytes.ts';
+import { collect, splitIntoChunks } from '../../../support/bytes.ts';
 
 const CUSTOM = 'pg_dump-custom';
 
@@ -70,7 +70,8 @@ const answers = {
   nowhere: [],
 };
 
-const read = (bytes: Buffer, queries = questions, size = 1000) => readDump(CUSTOM, cut(bytes, size), queries);
+const read = (bytes: Buffer, queries = questions, size = 1000) =>
+  readDump(CUSTOM, splitIntoChunks(bytes, size), queries);
 
 describe('a custom-format dump', () => {
   const versions = [12, 13, 14, 15, 16].flatMap((minor) =>
@@ -196,11 +197,14 @@ describe('a custom-format dump', () => {
     const bytes = writeArchive(shelf);
     const seen: unknown[] = [];
     const through = createDumpTee(createDumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));
-    expect(await collect(through(cut(bytes, 100)))).toEqual(bytes);
+    expect(await collect(through(splitIntoChunks(bytes, 100)))).toEqual(bytes);
     expect(seen).toEqual([answers]);
 
     const passed: Uint8Array[] = [];
-    const cutShort = createDumpTee(createDumpReader(CUSTOM), () => undefined)(cut(bytes.subarray(0, -8), 100));
+    const cutShort = createDumpTee(
+      createDumpReader(CUSTOM),
+      () => undefined,
+    )(splitIntoChunks(bytes.subarray(0, -8), 100));
     const reading = (async () => {
       for await (const piece of cutShort) passed.push(piece);
     })();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
-import { cut } from '../../../support/bytes.ts';
+import { splitIntoChunks } from '../../../support/bytes.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithFixtures =
@@ -28,7 +28,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
     const recorded = (JSON.parse(load('positions.json').toString()) as Record<string, Record<string, Positions>>)[
       set
     ]?.[node];
-    const { facts, summary } = await readDump('pg_dump-custom', cut(load(`${set}-${node}.dump`), 65_536), [
+    const { facts, summary } = await readDump('pg_dump-custom', splitIntoChunks(load(`${set}-${node}.dump`), 65_536), [
       { table: 'lapi_parameters', columns: ['ledger_end', 'participant_id'] },
       { table: 'common_sequenced_events', columns: [], max: 'ts' },
       { table: 'sequencer_watermarks', columns: [], max: 'watermark_ts' },
@@ -48,7 +48,7 @@ describeWithFixtures('dumps of a real Canton network', () => {
 
   test('are damaged when a third is missing', async () => {
     const bytes = load('a-participant.dump');
-    const missing = cut(bytes.subarray(0, (bytes.length * 2) / 3), 65_536);
+    const missing = splitIntoChunks(bytes.subarray(0, (bytes.length * 2) / 3), 65_536);
     await expect(readDump('pg_dump-custom', missing)).rejects.toThrow(DumpDamaged);
   });
 });

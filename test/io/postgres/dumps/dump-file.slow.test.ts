@@ -8,12 +8,12 @@ import { readDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { describeWithEveryPostgres, MAJORS, type Major, programsOf } from '../../../support/postgres-versions.ts';
-import { plainDump } from '../../../support/sets/canton-dumps.ts';
-import { recordedFacts } from '../../../support/sets/canton-facts.ts';
+import { describeWithEveryPostgres, getPostgresBin, MAJORS, type Major } from '../../../support/postgres-versions.ts';
+import { renderPlainDump } from '../../../support/sets/canton-dumps.ts';
+import { loadRecordedFacts } from '../../../support/sets/canton-facts.ts';
 
 const ROLES = ['participant', 'sequencer'] as const;
-const facts = recordedFacts('b');
+const facts = loadRecordedFacts('b');
 const { signal } = new AbortController();
 const read = (path: string) =>
   readDumpFile(path, { queries: canton.positions.queries, environment: process.env, signal });
@@ -46,12 +46,12 @@ describeWithEveryPostgres('a dump by another tool', () => {
     const server = await startThrowawayPostgres({ major });
     const run = (program: string, ...args: string[]) => {
       const env = { ...process.env, PGPASSWORD: server.password };
-      execFileSync(join(programsOf(major), program), args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
+      execFileSync(join(getPostgresBin(major), program), args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
     };
     const path = (name: string) => join(folder, `${major}-${name}`);
     try {
       for (const role of ROLES) {
-        writeFileSync(path(`${role}.sql`), plainDump(facts[role]));
+        writeFileSync(path(`${role}.sql`), renderPlainDump(facts[role]));
         run('psql', server.url('postgres'), '-c', `CREATE DATABASE "the ${role}"`);
         run('psql', server.url(`the ${role}`), '-v', 'ON_ERROR_STOP=1', '-f', path(`${role}.sql`));
         // Large objects have files of their own.

@@ -14,8 +14,8 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { openArtifact, storeArtifact } from '../../../../src/vault/artifact.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { readNamed } from '../../../support/sentinels.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { readLinkedFile } from '../../../support/sentinels.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const KEY = 'sets/a/dump';
 const SENTINEL = 'Sentinel-p4ssword:with\\odd"letters';
@@ -28,12 +28,12 @@ describeWithPostgres('a dump', () => {
   let folder: string;
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    client = await connectTo(server.url('postgres'));
+    client = await connectPostgres(server.url('postgres'));
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await client.query(`CREATE ROLE reader LOGIN SUPERUSER PASSWORD '${SENTINEL}'`);
     await client.query("CREATE ROLE nobody_special LOGIN PASSWORD 'secret-of-nobody'");
     await client.query('CREATE DATABASE shop');
-    const shop = await connectTo(server.url('shop'));
+    const shop = await connectPostgres(server.url('shop'));
     await shop.query('CREATE TABLE thing (id int PRIMARY KEY, payload text)');
     await shop.query('INSERT INTO thing SELECT i, repeat(md5(i::text), 64) FROM generate_series(1, 10000) i');
     await shop.end();
@@ -120,7 +120,7 @@ describeWithPostgres('a dump', () => {
       const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
       const readPositions = async (ask: QueryFacts) => {
-        const shop = await connectTo(server.url('shop'));
+        const shop = await connectPostgres(server.url('shop'));
         await shop.query("INSERT INTO thing SELECT max(id) + 1, 'written meanwhile' FROM thing");
         await shop.end();
         asked.push(await ask(largest));
@@ -273,6 +273,6 @@ const commandLines = async (): Promise<string[]> => (await processes()).map(({ l
 /** All that is in files where passwords are put for a program. */
 async function passwordFiles(): Promise<string> {
   const folders = (await readdir(tmpdir())).filter((name) => name.startsWith('ledgerhold-'));
-  const files = folders.map((name) => readNamed(join(tmpdir(), name, 'pgpass')));
+  const files = folders.map((name) => readLinkedFile(join(tmpdir(), name, 'pgpass')));
   return Buffer.concat(await Promise.all(files)).toString();
 }

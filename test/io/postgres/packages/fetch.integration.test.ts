@@ -12,7 +12,7 @@ import {
   selectPostgresRelease,
 } from '../../../../src/io/postgres/packages/fetch.ts';
 import { CONDA_PACKAGES } from '../../../../src/io/postgres/packages/pinned.ts';
-import { forwardProxy } from '../../../support/forward-proxy.ts';
+import { startForwardProxy } from '../../../support/forward-proxy.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
 
 const PATH = 'linux-64/postgresql-16.2-h1_0.conda';
@@ -94,7 +94,7 @@ describe('PostgreSQL from conda-forge', () => {
   });
 
   test('comes by the proxy', async () => {
-    await using proxy = await forwardProxy();
+    await using proxy = await startForwardProxy();
     configureProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
     // Nobody listens there but by way of the proxy.
     const outside = `http://127.0.0.9:${mirror.port}`;

@@ -11,8 +11,8 @@ import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/serv
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { REPLICATES, startStandby } from '../../../support/postgres/standby.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { soon } from '../../../support/processes.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 async function read(url: string): Promise<Primary> {
   const connection = parseConnection({ url });
@@ -32,12 +32,12 @@ describeWithPostgres('the replication of a server', () => {
     const archiver = spawn(join(server.tools, 'pg_receivewal'), ['-d', url, '-D', folder, '--no-loop']);
     const archiverEnds = once(archiver, 'exit');
     try {
-      const client = await connectTo(url);
+      const client = await connectPostgres(url);
       const streams = async () => {
         const { rows } = await client.query(`SELECT FROM pg_stat_replication WHERE state = 'streaming'`);
         return rows.length > 0 || undefined;
       };
-      await soon(streams, 'the log is archived');
+      await pollUntilDefined(streams, 'the log is archived');
       await client.end();
       expect(await read(url)).toMatchObject({ standbys: [], hidden: 0 });
       const standby = await startStandby(server, 'site_b');
@@ -46,7 +46,7 @@ describeWithPostgres('the replication of a server', () => {
           const { standbys } = await read(url);
           return standbys.length > 0 ? standbys : undefined;
         };
-        expect(await soon(seen, 'the standby streams')).toEqual([{ name: 'site_b', isSynchronous: false }]);
+        expect(await pollUntilDefined(seen, 'the standby streams')).toEqual([{ name: 'site_b', isSynchronous: false }]);
         await expect(read(standby.url('postgres'))).rejects.toMatchObject({ name: 'ReplicaSource' });
       } finally {
         await standby.stop();

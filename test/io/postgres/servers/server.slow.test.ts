@@ -10,7 +10,7 @@ import { expect, test } from '@jest/globals';
 import { Client } from 'pg';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { soon } from '../../../support/processes.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
 
 async function ask(connectionString: string, sql: string) {
   const client = new Client({ connectionString });
@@ -67,7 +67,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
     expect(await listens(Number(port))).toBe(true);
     child.kill('SIGKILL');
     await once(child, 'exit');
-    await soon(async () => !existsSync(String(folder)) || undefined, 'its folder is gone', 50);
+    await pollUntilDefined(async () => !existsSync(String(folder)) || undefined, 'its folder is gone', 50);
     expect(await listens(Number(port))).toBe(false);
   });
 

@@ -4,7 +4,7 @@ import { PoolerInBetween } from '../../../../src/io/postgres/errors.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { describeWithPgBouncer, startPgBouncer } from '../../../support/pgbouncer.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 /** All but the label that a pooler itself hands on when somebody connects. */
 const SETTINGS = "SELECT name, setting FROM pg_settings WHERE name <> 'application_name'";
@@ -24,7 +24,7 @@ describeWithPgBouncer('before a pooler', () => {
     async (mode) => {
       const pooler = await startPgBouncer(server, mode);
       try {
-        const node = await connectTo(pooler.url('postgres'));
+        const node = await connectPostgres(pooler.url('postgres'));
         const before = (await node.query(SETTINGS)).rows;
         for (const more of [{}, behind()]) {
           const opened = openSession(parseConnection({ url: pooler.url('postgres'), ...more }), options);
@@ -40,7 +40,7 @@ describeWithPgBouncer('before a pooler', () => {
   );
 
   test('a role’s limits, made for the node’s short queries, do not hold for a session of ours', async () => {
-    const node = await connectTo(server.url('postgres'));
+    const node = await connectPostgres(server.url('postgres'));
     const limits = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
     for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '1min'`);
     try {

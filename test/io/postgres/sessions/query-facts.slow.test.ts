@@ -10,9 +10,9 @@ import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { beginSnapshot, createFactsQuerier } from '../../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { cut } from '../../../support/bytes.ts';
+import { splitIntoChunks } from '../../../support/bytes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectTo } from '../../../support/sets/demo-network.ts';
+import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 const options = { environment: process.env };
@@ -22,7 +22,7 @@ describeWithPostgres('questions to a database', () => {
   let client: Client;
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    client = await connectTo(server.url('postgres'));
+    client = await connectPostgres(server.url('postgres'));
   });
   afterAll(async () => {
     await client.end();
@@ -43,7 +43,7 @@ describeWithPostgres('questions to a database', () => {
   const byDump = async (queries: readonly FactQuery[], content: string, ...args: string[]): Promise<Facts> => {
     const settings = { encoding: 'buffer', maxBuffer: 64_000_000 } as const;
     const { stdout } = await run(join(server.tools, 'pg_dump'), [...args, '-d', server.url('postgres')], settings);
-    return (await readDump(content, cut(stdout, 50_000), queries)).facts;
+    return (await readDump(content, splitIntoChunks(stdout, 50_000), queries)).facts;
   };
   const everyWay = (queries: readonly FactQuery[]): Promise<Facts[]> =>
     Promise.all([

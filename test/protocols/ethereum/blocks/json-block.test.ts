@@ -5,10 +5,16 @@ import { createBlockRebuilder, type RebuildBlock } from '../../../../src/protoco
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
-import { blockJson, ommerJson } from '../../../fakes/chain/block-json.ts';
-import { chainOf } from '../../../fakes/chain/blocks.ts';
-import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';
-import { ibft2Seal, ibftSeal, qbftSeal, type ToyBlock, toyChain } from '../../../support/chain/writer.ts';
+import { toBlockJson, toOmmerJson } from '../../../fakes/chain/block-json.ts';
+import { indexBlocks } from '../../../fakes/chain/blocks.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/fixtures.ts';
+import {
+  buildIbft2Seal,
+  buildIbftSeal,
+  buildQbftSeal,
+  buildToyChain,
+  type ToyBlock,
+} from '../../../support/chain/writer.ts';
 
 let rebuild: RebuildBlock;
 beforeAll(async () => {
@@ -17,14 +23,14 @@ beforeAll(async () => {
 
 /** Each block, and what its node would show. */
 async function shownOf(blocks: readonly Uint8Array[]) {
-  return [...(await chainOf(blocks)).values()].map(({ bytes, hash }) => {
-    const json: Record<string, unknown> = { ...blockJson(bytes, hash(), true) };
-    return { bytes, json, ommers: (json['uncles'] as unknown[]).map((_, at) => ommerJson(bytes, at)) };
+  return [...(await indexBlocks(blocks)).values()].map(({ bytes, hash }) => {
+    const json: Record<string, unknown> = { ...toBlockJson(bytes, hash(), true) };
+    return { bytes, json, ommers: (json['uncles'] as unknown[]).map((_, at) => toOmmerJson(bytes, at)) };
   });
 }
 
 async function oneOf(block: ToyBlock) {
-  const [shown] = await shownOf((await toyChain([block])).blocks);
+  const [shown] = await shownOf((await buildToyChain([block])).blocks);
   if (shown === undefined) throw new Error('no block');
   return shown;
 }
@@ -55,17 +61,17 @@ describe('a block that is put together from its JSON', () => {
     ['with private transactions of Quorum', { transactions: [legacy(37), legacy(38)] }],
     ['with withdrawals, and fields of Cancun', { withdrawals: [[1, 2, zeros(20, 3), 0]], fields: CANCUN }],
     ['with no withdrawals of Prague', { withdrawals: [], fields: [...CANCUN, zeros(32, 4)] }],
-    ['of legacy IBFT', { seal: ibftSeal() }],
-    ['of QBFT', { seal: qbftSeal() }],
-    ['of IBFT 2', { seal: ibft2Seal() }],
+    ['of legacy IBFT', { seal: buildIbftSeal() }],
+    ['of QBFT', { seal: buildQbftSeal() }],
+    ['of IBFT 2', { seal: buildIbft2Seal() }],
   ])('%s is the block as it lies in a file', async (_, block) => {
     // Not the first block of a chain: a genesis is hashed in a way of its own.
-    const [, shown] = await shownOf((await toyChain([{}, block])).blocks);
+    const [, shown] = await shownOf((await buildToyChain([{}, block])).blocks);
     expect(rebuild(shown?.json, shown?.ommers ?? [])).toEqual(Uint8Array.from(shown?.bytes ?? []));
   });
 
   test('has its ommers, each asked for by itself', async () => {
-    const [header] = RLP.decode((await toyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
+    const [header] = RLP.decode((await buildToyChain([{}])).blocks[0] ?? zeros(0)) as Uint8Array[][];
     const { bytes, json, ommers } = await oneOf({ ommers: [header ?? [], header ?? []] });
     expect(rebuild(json, ommers)).toEqual(Uint8Array.from(bytes));
     expect(() => rebuild(json, ommers.slice(1))).toThrow('1 of its 2 ommers are known');
@@ -136,7 +142,7 @@ describeWithRecordings('recorded chains', () => {
   test.each(RECORDED_CHAINS)('every block of $file comes back from its JSON', async ({ file, first, last }) => {
     const blocks: Uint8Array[] = [];
     const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
-    cutter.push(readFileSync(recorded(file)));
+    cutter.push(readFileSync(getRecordingPath(file)));
     cutter.end();
     expect(blocks).toHaveLength(last - first + 1);
     for (const { bytes, json, ommers } of await shownOf(blocks)) {

@@ -6,7 +6,7 @@ import { countKeyNibbles, getKeyNibble, toItemIndex } from '../../../../src/prot
 import { createListRootHasher, type ListRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
 import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
-import { listRootOf } from '../../../support/chain/writer.ts';
+import { computeReferenceListRoot } from '../../../support/chain/writer.ts';
 
 let keccak: Keccak;
 let rootOf: ListRoot;
@@ -33,14 +33,14 @@ describe('the root of a list', () => {
   test('is what EthereumJS’s trie says, for items of any size', async () => {
     const items = fc.array(one, { maxLength: 40, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await listRootOf(list))),
+      fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
       { numRuns: 60 },
     );
   });
 
   test.each([0, 1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 300, 4200])('is so for %i items', async (count) => {
     const list = Array.from({ length: count }, (_, n) => Uint8Array.of(2, n & 255, n >> 8, 1, 2, 3, 4));
-    expect(Buffer.from(ourRoot(list))).toEqual(Buffer.from(await listRootOf(list)));
+    expect(Buffer.from(ourRoot(list))).toEqual(Buffer.from(await computeReferenceListRoot(list)));
   });
 
   test('does not stand for an empty item', () => {

@@ -9,7 +9,7 @@ import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
-import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-damaged-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -20,7 +20,7 @@ let keccak: Keccak;
 let blocks: Buffer;
 beforeAll(async () => {
   keccak = await createKeccak256();
-  const chain = await toyChain(Array.from({ length: 4 }, (_, n) => ({ transactions: toyTransactions(n) })));
+  const chain = await buildToyChain(Array.from({ length: 4 }, (_, n) => ({ transactions: buildToyTransactions(n) })));
   blocks = Buffer.concat(chain.blocks);
 });
 
@@ -29,7 +29,7 @@ async function proven(name: string, bytes: Uint8Array): Promise<string | undefin
   const file = join(folder, name);
   writeFileSync(file, bytes);
   try {
-    const reports = await verifyInputFile({ name, pieces: [file] }, { hash: false, rule: 'auto', keccak });
+    const reports = await verifyInputFile({ name, paths: [file] }, { hash: false, rule: 'auto', keccak });
     return reports.some(({ problems }) => problems.length > 0)
       ? undefined
       : JSON.stringify(reports.map(({ first, last, blocks: count, bytes: size }) => [first, last, count, size]));

@@ -11,7 +11,7 @@ import { OtherForm } from '../../../../src/protocols/ethereum/files/other-format
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import type { ChainFileReport } from '../../../../src/protocols/ethereum/report.ts';
 import { type TarEntry, writeTar } from '../../../support/chain/tar.ts';
-import { type ToyChain, toyChain, toyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/writer.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-given-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -27,7 +27,7 @@ let keccak: Keccak;
 let chain: ToyChain;
 beforeAll(async () => {
   keccak = await createKeccak256();
-  chain = await toyChain(Array.from({ length: 6 }, (_, n) => ({ transactions: toyTransactions(n) })));
+  chain = await buildToyChain(Array.from({ length: 6 }, (_, n) => ({ transactions: buildToyTransactions(n) })));
 });
 
 const blocks = (from: number, to: number): Buffer => Buffer.concat(chain.blocks.slice(from, to));
@@ -37,7 +37,7 @@ const sha256 = (bytes: Uint8Array = Buffer.of()): string => createHash('sha256')
 
 async function verify(name: string, bytes: Uint8Array): Promise<ChainFileReport[]> {
   writeFileSync(join(folder, name), bytes);
-  return verifyInputFile({ name, pieces: [join(folder, name)] }, { hash: false, rule: 'auto', keccak });
+  return verifyInputFile({ name, paths: [join(folder, name)] }, { hash: false, rule: 'auto', keccak });
 }
 const problems = (reports: readonly ChainFileReport[]): string =>
   reports.flatMap((report) => report.problems.map(({ error, text }) => `${error}: ${text}`)).join('\n');

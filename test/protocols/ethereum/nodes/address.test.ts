@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { findAddressProblem, toRpcEndpoint } from '../../../../src/protocols/ethereum/nodes/address.ts';
-import { said } from '../../../support/said.ts';
+import { dumpError } from '../../../support/said.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
 
@@ -38,8 +38,8 @@ describe('the address of a node', () => {
       refused = error;
     }
     expect(refused).toMatchObject({ name: 'NodeAddressInvalid', message: expect.stringContaining('bank-b') });
-    expect(said(refused)).toContain(problem);
-    expect(said(refused)).not.toContain('senti');
+    expect(dumpError(refused)).toContain(problem);
+    expect(dumpError(refused)).not.toContain('senti');
   });
 
   test.each([

@@ -7,21 +7,21 @@ import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-no
 import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import type { CallFault, EthereumNodeOptions } from '../../../fakes/chain/ethereum-node.ts';
-import { SECRET_PATH, type Watched, watchedNode } from '../../../support/chain/nodes.ts';
-import { type ToyChain, toyChain } from '../../../support/chain/writer.ts';
-import { failureOf, said } from '../../../support/said.ts';
+import { type ObservedNode, SECRET_PATH, startObservedNode } from '../../../support/chain/nodes.ts';
+import { buildToyChain, type ToyChain } from '../../../support/chain/writer.ts';
+import { captureRejection, dumpError } from '../../../support/said.ts';
 
 const COUNT = 300;
 let chain: ToyChain;
 beforeAll(async () => {
-  chain = await toyChain(Array.from({ length: COUNT }, () => ({})));
+  chain = await buildToyChain(Array.from({ length: COUNT }, () => ({})));
 });
 
 const LAST = COUNT - 1;
-const world = (options: Partial<EthereumNodeOptions> = {}, settings: Parameters<typeof watchedNode>[1] = {}) =>
-  watchedNode({ blocks: chain.blocks, ...options }, settings);
+const world = (options: Partial<EthereumNodeOptions> = {}, settings: Parameters<typeof startObservedNode>[1] = {}) =>
+  startObservedNode({ blocks: chain.blocks, ...options }, settings);
 
-async function read({ node }: Watched, first = 0, last = LAST): Promise<number> {
+async function read({ node }: ObservedNode, first = 0, last = LAST): Promise<number> {
   let next = first;
   for await (const block of node.streamBlocks(first, last)) {
     if (!Buffer.from(block).equals(chain.blocks[next] ?? new Uint8Array())) throw new Error(`block ${next} differs`);
@@ -31,7 +31,7 @@ async function read({ node }: Watched, first = 0, last = LAST): Promise<number> 
 }
 
 /** Methods of the batches that blocks came in, and their sizes. */
-const batches = ({ fake }: Watched) =>
+const batches = ({ fake }: ObservedNode) =>
   fake.requests
     .map((calls) => ({ method: calls[0]?.method ?? '', size: calls.length }))
     .filter(({ method, size }) => size > 1 && method !== 'web3_clientVersion');
@@ -92,8 +92,8 @@ describe('blocks of a node', () => {
   });
 
   test('are asked for in batches that grow to a hundred and no further', async () => {
-    const long = await toyChain(Array.from({ length: 1000 }, () => ({})));
-    await using watched = await watchedNode({ blocks: long.blocks });
+    const long = await buildToyChain(Array.from({ length: 1000 }, () => ({})));
+    await using watched = await startObservedNode({ blocks: long.blocks });
     let blocks = 0;
     for await (const _ of watched.node.streamBlocks(0, 999)) blocks += 1;
     expect(blocks).toBe(1000);
@@ -104,8 +104,11 @@ describe('blocks of a node', () => {
 
   test('that are large are asked for in few at once, and hardly more than the budget comes', async () => {
     const large = { more: [new Uint8Array(1 << 20)] };
-    const long = await toyChain([...Array.from({ length: 8 }, () => ({})), ...Array.from({ length: 24 }, () => large)]);
-    await using watched = await watchedNode({ blocks: long.blocks, limits: { answerBytes: 10 << 20 } });
+    const long = await buildToyChain([
+      ...Array.from({ length: 8 }, () => ({})),
+      ...Array.from({ length: 24 }, () => large),
+    ]);
+    await using watched = await startObservedNode({ blocks: long.blocks, limits: { answerBytes: 10 << 20 } });
     let blocks = 0;
     for await (const _ of watched.node.streamBlocks(0, 31)) blocks += 1;
     expect(blocks).toBe(32);
@@ -141,7 +144,7 @@ describe('blocks of a node', () => {
   });
 
   /** A node whose requests are seen as they are made and answered. */
-  function seen({ fake }: Watched) {
+  function seen({ fake }: ObservedNode) {
     const state = { open: 0, most: 0, signals: [] as (AbortSignal | undefined)[] };
     const plain = createGuardedHttp(allowOrigins([fake.url]));
     const http: Http = async (url, call) => {
@@ -203,9 +206,9 @@ describe('a node that is not as it should be', () => {
   ])('ends with %s where it answers %j for one block', async (name, fault, message) => {
     await using watched = await world();
     watched.fake.spoil(70, fault);
-    const error = await failureOf(read(watched));
+    const error = await captureRejection(read(watched));
     expect(error).toMatchObject({ name, message: expect.stringContaining(message) });
-    expect(said(error)).not.toContain(SECRET_PATH);
+    expect(dumpError(error)).not.toContain(SECRET_PATH);
   });
 
   test('ends with OtherBlock where it gives another block than was asked for, and with no byte of it', async () => {
@@ -225,13 +228,13 @@ describe('a node that is not as it should be', () => {
   test('ends with AnswerUnreadable where more than the block comes', async () => {
     await using watched = await world();
     watched.fake.spoil(3, { bytes: Buffer.concat([chain.blocks[3] ?? Buffer.alloc(0), Buffer.alloc(1)]) });
-    expect(await failureOf(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
+    expect(await captureRejection(read(watched))).toMatchObject({ name: 'AnswerUnreadable' });
   });
 
   test('ends with NodeWentBackwards where its head falls below what is read', async () => {
     await using watched = await world();
     watched.fake.onRequest((before) => (before >= 4 ? watched.fake.setHead(60) : undefined));
-    expect(await failureOf(read(watched))).toMatchObject({
+    expect(await captureRejection(read(watched))).toMatchObject({
       name: 'NodeWentBackwards',
       message: expect.stringMatching(/^node-1 no longer has block \d+: its newest block is 60$/),
     });
@@ -240,13 +243,13 @@ describe('a node that is not as it should be', () => {
   test('ends with BlockNotRebuilt where its JSON is not what its hash is of', async () => {
     await using watched = await world({ dialect: 'json-only' });
     watched.fake.spoil(9, { bytes: chain.blocks[9] ?? new Uint8Array(), hash: `0x${'ab'.repeat(32)}` });
-    expect(await failureOf(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
+    expect(await captureRejection(read(watched))).toMatchObject({ name: 'BlockNotRebuilt' });
   });
 
   test('is not quoted with the key that it echoes', async () => {
     await using watched = await world();
     watched.fake.plan({ error: { code: -32000, message: `invalid key ${SECRET_PATH.slice(0, 12)}` } });
-    const error = await failureOf(watched.node.fetchHead());
+    const error = await captureRejection(watched.node.fetchHead());
     expect(error).toMatchObject({ name: 'NodeRefused', message: expect.stringContaining('invalid key ***') });
   });
 
@@ -257,9 +260,9 @@ describe('a node that is not as it should be', () => {
   ])('ends with %s after three attempts, and pauses between them', async (name, fault) => {
     await using watched = await world({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
-    const error = await failureOf(watched.node.fetchHead());
+    const error = await captureRejection(watched.node.fetchHead());
     expect(error).toMatchObject({ name, message: expect.stringContaining('node-1') });
-    expect(said(error)).not.toContain(SECRET_PATH);
+    expect(dumpError(error)).not.toContain(SECRET_PATH);
     expect(watched.pauses).toEqual([1, 4]);
     expect(watched.fake.requests).toHaveLength(3);
   });
@@ -272,7 +275,7 @@ describe('a node that is not as it should be', () => {
   ])('ends with %s at once, since nothing of that heals', async (name, fault) => {
     await using watched = await world();
     watched.fake.plan(fault);
-    expect(await failureOf(watched.node.fetchHead())).toMatchObject({ name });
+    expect(await captureRejection(watched.node.fetchHead())).toMatchObject({ name });
     expect(watched.pauses).toEqual([]);
   });
 });
@@ -325,7 +328,7 @@ describe('what a node says of its chain', () => {
     await using watched = await world();
     const error = { code: -32603, message: 'internal error' };
     watched.fake.plan({ error }, { error });
-    expect(await failureOf(watched.node.fetchFinalized())).toMatchObject({ name: 'NodeRefused' });
+    expect(await captureRejection(watched.node.fetchFinalized())).toMatchObject({ name: 'NodeRefused' });
     watched.fake.setFinalized(64);
     watched.fake.plan({ error });
     expect(await watched.node.fetchFinalized()).toBe(64);
@@ -347,6 +350,6 @@ describe('what a node says of its chain', () => {
   test('is no hash of another block', async () => {
     await using watched = await world();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
-    expect(await failureOf(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });
+    expect(await captureRejection(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });
   });
 });

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
-import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';
-import { watchedNode } from '../../../support/chain/nodes.ts';
+import { describeWithRecordings, getRecordingPath, RECORDED_CHAINS } from '../../../support/chain/fixtures.ts';
+import { startObservedNode } from '../../../support/chain/nodes.ts';
 
 function blocksOf(file: string): Uint8Array[] {
   const blocks: Uint8Array[] = [];
   const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
-  cutter.push(readFileSync(recorded(file)));
+  cutter.push(readFileSync(getRecordingPath(file)));
   cutter.end();
   return blocks;
 }
@@ -19,10 +19,10 @@ describeWithRecordings('recorded chains', () => {
       (['geth', 'quorum', 'besu', 'json-only'] satisfies Dialect[]).map((dialect) => ({ ...chain, dialect })),
     ),
   )('$file comes byte for byte from a node that speaks $dialect', async ({ file, first, last, head, dialect }) => {
-    await using watched = await watchedNode({ blocks: blocksOf(file), dialect });
+    await using watched = await startObservedNode({ blocks: blocksOf(file), dialect });
     const got: Uint8Array[] = [];
     for await (const block of watched.node.streamBlocks(first, last)) got.push(block);
-    expect(Buffer.concat(got).equals(readFileSync(recorded(file)))).toBe(true);
+    expect(Buffer.concat(got).equals(readFileSync(getRecordingPath(file)))).toBe(true);
     expect(await watched.node.fetchHashes([last])).toEqual([head]);
   });
 });

@@ -4,7 +4,7 @@ import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/kecca
 import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { findGenesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
-import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
 
 const keccak = await createKeccak256();
 
@@ -59,14 +59,15 @@ describe('a genesis file', () => {
 });
 
 describeWithRecordings('the genesis of a recorded network', () => {
-  const json = (name: string) => JSON.parse(readFileSync(recorded(`private-chains/${name}/genesis.json`), 'utf8'));
+  const json = (name: string) =>
+    JSON.parse(readFileSync(getRecordingPath(`private-chains/${name}/genesis.json`), 'utf8'));
 
   test.each([
     ['qbft', 'chain-node0.rlp', 'ibft'],
     ['ibft', 'chain-node0.rlp', 'raft'],
     ['raft', 'chain.rlp', 'qbft'],
   ])('%s makes its block 0, accounts included, and that of another does not', async (name, chain, other) => {
-    const bytes = readFileSync(recorded(`private-chains/${name}/${chain}`));
+    const bytes = readFileSync(getRecordingPath(`private-chains/${name}/${chain}`));
     for await (const block of splitBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
       expect(findGenesisDifferences(json(name), block, keccak)).toEqual([]);
       expect(findGenesisDifferences(json(other), block, keccak)).toContain('alloc');

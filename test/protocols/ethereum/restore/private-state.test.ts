@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { readTesseraLink, scanPrivateTransactions } from '../../../../src/protocols/ethereum/restore/private-state.ts';
-import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';
+import { buildToyChain, buildToyTransactions } from '../../../support/chain/writer.ts';
 
 const HASH = new Uint8Array(64).fill(7);
 const precompile = (last: number) => Uint8Array.from({ length: 20 }, (_, n) => (n === 19 ? last : 0));
@@ -15,12 +15,14 @@ test.each([
   ['besu', 'v 37, which is chain 1', CONTRACT, 37, false],
   ['geth', 'v 37, which is chain 1', CONTRACT, 37, false],
 ] as const)('for %s, whether a transaction with %s is private', async (client, _, to, v, isPrivate) => {
-  const transactions = [...toyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
-  const { blocks } = await toyChain([{}, { transactions: toyTransactions(3) }, { transactions }]);
+  const transactions = [...buildToyTransactions(2), [0, 0, 21_000, to, 0, HASH, v, 1, 1]];
+  const { blocks } = await buildToyChain([{}, { transactions: buildToyTransactions(3) }, { transactions }]);
   const scanner = scanPrivateTransactions(client);
   const bytes = Buffer.concat(blocks);
   for (let at = 0; at < bytes.length; at += 100) scanner.push(bytes.subarray(at, at + 100));
-  expect([scanner.firstBlock(), scanner.hashes()]).toEqual(isPrivate ? [2, [`0x${'07'.repeat(64)}`]] : [undefined, []]);
+  expect([scanner.getFirstBlock(), scanner.getHashes()]).toEqual(
+    isPrivate ? [2, [`0x${'07'.repeat(64)}`]] : [undefined, []],
+  );
 });
 
 test.each([

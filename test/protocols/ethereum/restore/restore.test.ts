@@ -8,7 +8,7 @@ import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
 import { buildImportGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
 import { buildManualRestoreSteps, groupImportBatches } from '../../../../src/protocols/ethereum/restore/restore.ts';
-import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
 
@@ -23,7 +23,7 @@ const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vau
     files,
     work: '/scratch',
     getObjectLocation: (key) => `${vault}/${key}`,
-    places: { binary: client === 'besu' ? 'besu' : 'geth', datadir: '/my data', genesis: 'genesis.json', args: [] },
+    paths: { binary: client === 'besu' ? 'besu' : 'geth', datadir: '/my data', genesis: 'genesis.json', args: [] },
   }).map(({ run }) => run);
 
 const checked = (name: string) => `echo '${digest}  ${name}' | sha256sum --check --strict -`;
@@ -133,7 +133,7 @@ describe('the genesis to import with', () => {
 });
 
 describeWithRecordings('the recorded legacy IBFT network', () => {
-  const json = (name: string) => JSON.parse(readFileSync(recorded(`private-chains/ibft/${name}`), 'utf8'));
+  const json = (name: string) => JSON.parse(readFileSync(getRecordingPath(`private-chains/ibft/${name}`), 'utf8'));
 
   test('gets the genesis that it was really restored with, but for what has the same meaning left out', () => {
     const { genesis, changed } = buildImportGenesis(json('genesis.json'));
@@ -148,7 +148,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
   });
 
   test('ends with a state root that is read from the last block alone', () => {
-    const bytes = readFileSync(recorded('private-chains/ibft/chain-node0.rlp'));
+    const bytes = readFileSync(getRecordingPath('private-chains/ibft/chain-node0.rlp'));
     const last = createLastBlockTracker();
     expect(last.getStateRoot()).toBeUndefined();
     for (let at = 0; at < bytes.length; at += 1000) last.push(bytes.subarray(at, at + 1000));

@@ -1,5 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { members, proveSealed, type Sealing, sealedChain } from '../../../support/chain/sealed-chain.ts';
+import {
+  buildSealedChain,
+  createMembers,
+  type Sealing,
+  verifySealedChain,
+} from '../../../support/chain/sealed-chain.ts';
 
 const CONFIG: Readonly<Record<Sealing, object>> = {
   qbft: { qbft: {} },
@@ -12,11 +17,11 @@ const CONFIG: Readonly<Record<Sealing, object>> = {
 test.each(Object.keys(CONFIG) as Sealing[])(
   '%s: every changed bit in the extra data of the last block is found, and one in each of its other bytes',
   async (protocol) => {
-    const validators = await members(2);
-    const blocks = await sealedChain(Array.from({ length: 2 }, () => ({ protocol, validators })));
+    const validators = await createMembers(2);
+    const blocks = await buildSealedChain(Array.from({ length: 2 }, () => ({ protocol, validators })));
     const bytes = Buffer.concat(blocks);
     const genesis = { config: CONFIG[protocol] };
-    expect((await proveSealed(bytes, genesis)).problems).toEqual([]);
+    expect((await verifySealedChain(bytes, genesis)).problems).toEqual([]);
     const missed: string[] = [];
     const start = blocks[0]?.length ?? 0;
     for (let at = start; at < bytes.length; at++) {
@@ -24,7 +29,7 @@ test.each(Object.keys(CONFIG) as Sealing[])(
       for (const bit of bits) {
         const changed = Buffer.from(bytes);
         changed[at] = (changed[at] ?? 0) ^ (1 << bit);
-        if ((await proveSealed(changed, genesis)).problems.length === 0) missed.push(`byte ${at}, bit ${bit}`);
+        if ((await verifySealedChain(changed, genesis)).problems.length === 0) missed.push(`byte ${at}, bit ${bit}`);
       }
     }
     expect(missed).toEqual([]);

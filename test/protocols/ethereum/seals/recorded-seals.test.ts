@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
-import { proveSealed } from '../../../support/chain/sealed-chain.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
+import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
 
 const json = <T extends object>(name: string): T =>
-  JSON.parse(readFileSync(recorded(`private-chains/${name}`), 'utf8')) as T;
+  JSON.parse(readFileSync(getRecordingPath(`private-chains/${name}`), 'utf8')) as T;
 
 /** Real GoQuorum validators have sealed these. */
 const CHAINS = [
@@ -18,8 +18,8 @@ const CHAINS = [
 
 describeWithRecordings('the seals of recorded chains', () => {
   test.each(CHAINS)('%s/%s: three of four validators have committed each block', async (chain, file, last) => {
-    const { problems, ranges } = await proveSealed(
-      readFileSync(recorded(`private-chains/${chain}/${file}`)),
+    const { problems, ranges } = await verifySealedChain(
+      readFileSync(getRecordingPath(`private-chains/${chain}/${file}`)),
       json(`${chain}/genesis.json`),
     );
     const { validators } = json<{ validators: string[] }>(`${chain}/net.json`);
@@ -39,7 +39,7 @@ describeWithRecordings('the seals of recorded chains', () => {
 
   test.each(['qbft', 'ibft'])('%s: the validators of block 1 follow from the genesis file alone', async (chain) => {
     const blocks: Uint8Array[] = [];
-    const bytes = readFileSync(recorded(`private-chains/${chain}/chain-node0.rlp`));
+    const bytes = readFileSync(getRecordingPath(`private-chains/${chain}/chain-node0.rlp`));
     for await (const block of splitBlocks(
       (async function* () {
         yield bytes;
@@ -48,7 +48,7 @@ describeWithRecordings('the seals of recorded chains', () => {
       blocks.push(block);
     // Clients take the validators from the extra data alone.
     const genesis = { ...json(`${chain}/genesis.json`), mixHash: undefined };
-    const { problems, ranges } = await proveSealed(Buffer.concat(blocks.slice(1)), genesis);
+    const { problems, ranges } = await verifySealedChain(Buffer.concat(blocks.slice(1)), genesis);
     expect(problems).toEqual([]);
     expect(ranges).toMatchObject([{ from: 1, least: 3 }]);
   });

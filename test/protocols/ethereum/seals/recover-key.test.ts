@@ -8,7 +8,7 @@ import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocol
 import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
 import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import { verifyStream } from '../../../../src/protocols/ethereum/verify-file.ts';
-import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
+import { describeWithRecordings, getRecordingPath } from '../../../support/chain/fixtures.ts';
 
 /** Only machines with both can compare them. */
 const native = loadNativeKeyRecovery();
@@ -55,7 +55,7 @@ describeWithRecordings('the seals of recorded chains', () => {
         const { listed, signers } = readSeals(bytes, layout, false, { keccak, recoverSigner: signer });
         strangers.push(...signers.filter((one) => !listed.includes(one)));
       });
-      const bytes = readFileSync(recorded(`private-chains/${name}/chain-node0.rlp`));
+      const bytes = readFileSync(getRecordingPath(`private-chains/${name}/chain-node0.rlp`));
       await verifyStream(
         (async function* () {
           yield bytes;

@@ -1,12 +1,12 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import {
+  buildSealedChain,
+  createMembers,
   type Member,
-  members,
-  proveSealed,
   type SealedBlock,
   type Sealing,
-  sealedChain,
+  verifySealedChain,
 } from '../../../support/chain/sealed-chain.ts';
 
 let a: Member | undefined;
@@ -16,7 +16,7 @@ let d: Member | undefined;
 let e: Member | undefined;
 let four: Member[] = [];
 beforeAll(async () => {
-  [a, b, c, d, e] = await members(5);
+  [a, b, c, d, e] = await createMembers(5);
   four = [a, b, c, d].filter((one) => one !== undefined);
 });
 
@@ -31,7 +31,7 @@ const PROTOCOLS = Object.keys(CONFIG) as Sealing[];
 /** Blocks of one protocol with the same validators, but for what is said of each. */
 async function prove(protocol: Sealing, blocks: readonly Partial<SealedBlock>[], config: object = CONFIG[protocol]) {
   const whole = [{}, ...blocks].map((block) => ({ protocol, validators: four, ...block }));
-  return proveSealed(Buffer.concat(await sealedChain(whole)), { config });
+  return verifySealedChain(Buffer.concat(await buildSealedChain(whole)), { config });
 }
 
 describe('the seals of a chain', () => {
@@ -163,10 +163,10 @@ describe('what a genesis says', () => {
   });
 
   test('keeps the older quorum of GoQuorum where it was in force', async () => {
-    const six = await members(6);
+    const six = await createMembers(6);
     const prove3 = async (istanbul: object) => {
       const block = { protocol: 'ibft', validators: six, signers: six.slice(0, 3) } as const;
-      return proveSealed(Buffer.concat(await sealedChain([block, block])), { config: { istanbul } });
+      return verifySealedChain(Buffer.concat(await buildSealedChain([block, block])), { config: { istanbul } });
     };
     expect((await prove3({ ceil2Nby3Block: 10 })).problems).toEqual([]);
     expect((await prove3({})).problems).toEqual([]);
@@ -183,24 +183,24 @@ describe('what a genesis says', () => {
       ],
     },
   ])('asks for the newer quorum from its block on, also of those who sealed before: %j', async (config) => {
-    const six = await members(6);
+    const six = await createMembers(6);
     const block = { protocol: 'ibft', validators: six, proposer: six[0] as Member, signers: six.slice(0, 3) } as const;
-    const blocks = await sealedChain([block, block, block, block]);
-    expect((await proveSealed(Buffer.concat(blocks), { config })).problems).toMatchObject([
+    const blocks = await buildSealedChain([block, block, block, block]);
+    expect((await verifySealedChain(Buffer.concat(blocks), { config })).problems).toMatchObject([
       { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
     ]);
   });
 
   test('names the validators of block 1, whether the last hash is known or not', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
-    const later = Buffer.concat((await sealedChain([block, block, block])).slice(1));
+    const later = Buffer.concat((await buildSealedChain([block, block, block])).slice(1));
     const genesisOf = (validators: readonly Member[]) => {
       const extra = RLP.encode([new Uint8Array(32), validators.map(({ address }) => address), [], 0, []]);
       return { config: { qbft: {} }, extraData: Buffer.from(extra).toString('hex') };
     };
     for (const trusted of [false, true]) {
-      expect((await proveSealed(later, genesisOf(four), trusted)).problems).toEqual([]);
-      const { problems } = await proveSealed(later, genesisOf([e as Member]), trusted);
+      expect((await verifySealedChain(later, genesisOf(four), trusted)).problems).toEqual([]);
+      const { problems } = await verifySealedChain(later, genesisOf([e as Member]), trusted);
       expect(problems).toMatchObject([{ error: 'ValidatorsWrong', block: 1 }]);
     }
   });
@@ -265,13 +265,13 @@ describe('Besu’s move from IBFT 2.0 to QBFT at block 7', () => {
 
 describe('what is kept of seals', () => {
   test('does not grow with the blocks, whoever seals them and however short the epochs are', async () => {
-    const validators = await members(9);
+    const validators = await createMembers(9);
     const blocks = Array.from({ length: 82 }, (_, n): SealedBlock => {
       const absent = [n % 9, Math.floor(n / 9) % 9];
       return { protocol: 'qbft', validators, signers: validators.filter((_one, at) => !absent.includes(at)) };
     });
     const genesis = { config: { qbft: { epochlength: 5 } } };
-    const { problems, ranges, spans } = await proveSealed(Buffer.concat(await sealedChain(blocks)), genesis);
+    const { problems, ranges, spans } = await verifySealedChain(Buffer.concat(await buildSealedChain(blocks)), genesis);
     expect(problems).toEqual([]);
     expect(spans.map(({ groups }) => groups.length)).toEqual([1, 2]);
     expect(ranges).toMatchObject([{ from: 1, to: 81, least: 7, most: 8 }]);
@@ -335,10 +335,10 @@ describe('validators that headers do not tell', () => {
 
   test('of later blocks follow only from a trusted last hash', async () => {
     const block = { protocol: 'qbft', validators: four } as const;
-    const later = Buffer.concat((await sealedChain(Array.from({ length: 6 }, () => block))).slice(3));
-    expect((await proveSealed(later, { config: { qbft: {} } })).problems).toMatchObject([
+    const later = Buffer.concat((await buildSealedChain(Array.from({ length: 6 }, () => block))).slice(3));
+    expect((await verifySealedChain(later, { config: { qbft: {} } })).problems).toMatchObject([
       { error: 'ValidatorsUnknown', block: 3 },
     ]);
-    expect((await proveSealed(later, { config: { qbft: {} } }, true)).problems).toEqual([]);
+    expect((await verifySealedChain(later, { config: { qbft: {} } }, true)).problems).toEqual([]);
   });
 });

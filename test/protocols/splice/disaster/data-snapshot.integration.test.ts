@@ -10,10 +10,15 @@ import { fetchSnapshot } from '../../../../src/protocols/splice/disaster/fetch-s
 import { placeSnapshot } from '../../../../src/protocols/splice/disaster/place-snapshot.ts';
 import { removeSnapshot } from '../../../../src/protocols/splice/disaster/remove-snapshot.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { dataSnapshot, REFUSALS, type SpliceValidator, startSpliceValidator } from '../../../fakes/splice-validator.ts';
-import { failureOf, said } from '../../../support/said.ts';
-import { identitiesDump, participantId } from '../../../support/sets/identities.ts';
-import { modeOf, type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';
+import {
+  buildDataSnapshot,
+  REFUSALS,
+  type SpliceValidator,
+  startSpliceValidator,
+} from '../../../fakes/splice-validator.ts';
+import { captureRejection, dumpError } from '../../../support/said.ts';
+import { buildIdentitiesDump, buildParticipantId } from '../../../support/sets/identities.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
 
 const AT = '2026-12-23T19:12:02Z';
 const unsafe = { user: 'administrator', audience: 'https://canton.network.global' };
@@ -36,7 +41,7 @@ const receivedUpTo = (time: string): Partial<LedgerCommandPorts> => ({
 });
 
 describe('a migration dump in an answer', () => {
-  const text = JSON.stringify(dataSnapshot({ acsBytes: 100_000 }), null, 1);
+  const text = JSON.stringify(buildDataSnapshot({ acsBytes: 100_000 }), null, 1);
   const refuse = (why: string): never => {
     throw new Error(why);
   };
@@ -52,7 +57,7 @@ describe('a migration dump in an answer', () => {
   }
 
   test('is passed on byte for byte when each byte comes alone', async () => {
-    const small = JSON.stringify(dataSnapshot());
+    const small = JSON.stringify(buildDataSnapshot());
     expect(JSON.parse((await read(Buffer.from(small), 1)).dump)).toEqual(JSON.parse(small).data_snapshot);
   });
 
@@ -61,7 +66,7 @@ describe('a migration dump in an answer', () => {
     expect(text).toContain(dump);
     expect(JSON.parse(dump)).toEqual(JSON.parse(text).data_snapshot);
     expect(facts).toMatchObject({
-      participant: participantId('alice'),
+      participant: buildParticipantId('alice'),
       migrationId: 4,
       users: 1,
       packages: 1,
@@ -69,7 +74,7 @@ describe('a migration dump in an answer', () => {
     });
   });
 
-  const { data_snapshot: whole } = dataSnapshot();
+  const { data_snapshot: whole } = buildDataSnapshot();
   const long = 'A'.repeat(100_000);
   test.each([
     ['null', 'null', 'at the top'],
@@ -92,9 +97,9 @@ describe('a migration dump in an answer', () => {
 });
 
 describe('splice data-snapshot', () => {
-  let world: VerbWorld;
+  let world: CommandFixture;
   beforeAll(async () => {
-    world = await verbWorld('splice');
+    world = await createCommandFixture('splice');
   });
   beforeEach(() => world.clear());
   afterAll(async () => {
@@ -102,7 +107,7 @@ describe('splice data-snapshot', () => {
   });
 
   test('keeps the state encrypted, and puts it where the deployment wants it', async () => {
-    const answer = dataSnapshot({ acsBytes: 300_000 });
+    const answer = buildDataSnapshot({ acsBytes: 300_000 });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
     });
@@ -119,11 +124,11 @@ describe('splice data-snapshot', () => {
     for (const stored of world.vault.objects.values())
       expect(Buffer.from(stored).toString('latin1')).not.toContain(secret);
 
-    const { data: nouns, text } = await placeSnapshot.run(node, world.ports());
+    const { data, text } = await placeSnapshot.run(node, world.ports());
     const file = join(world.folder, 'domain_migration_dump.json');
-    expect(nouns).toMatchObject({ file, confirmed: AT, place: '/domain-upgrade-dump/domain_migration_dump.json' });
+    expect(data).toMatchObject({ file, confirmed: AT, place: '/domain-upgrade-dump/domain_migration_dump.json' });
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(answer.data_snapshot);
-    expect(await modeOf(file)).toBe('600');
+    expect(await readFileMode(file)).toBe('600');
     const lines = text.join('\n');
     expect(lines).toContain(
       `docker compose exec -T validator sh -c 'umask 077 && cat > /domain-upgrade-dump/domain_migration_dump.json' < ${file})`,
@@ -155,7 +160,7 @@ describe('splice data-snapshot', () => {
     ['0.4.15', '0.5.8'],
     ['0.5.18', '0.6.2'],
   ])('says which versions cannot start from a state of Splice %s: from %s on', async (version, from) => {
-    const answer = dataSnapshot({ participant: { ...identitiesDump('alice'), version } });
+    const answer = buildDataSnapshot({ participant: { ...buildIdentitiesDump('alice'), version } });
     await using validator = await startSpliceValidator({
       answer: (response) => void response.end(JSON.stringify(answer)),
     });
@@ -180,7 +185,9 @@ describe('splice data-snapshot', () => {
     '',
   ])('asks nobody for the state of %j', async (at) => {
     await using validator = await startSpliceValidator();
-    expect(await failureOf(verb.run(nodeAt(validator), world.ports({ at })))).toMatchObject({ name: 'TimeRefused' });
+    expect(await captureRejection(verb.run(nodeAt(validator), world.ports({ at })))).toMatchObject({
+      name: 'TimeRefused',
+    });
     expect(validator.asked).toEqual([]);
   });
 
@@ -209,7 +216,7 @@ describe('splice data-snapshot', () => {
 
   test('waits when the validator is busy or deletes old state, and asks again', async () => {
     await using validator = await startSpliceValidator({ refuses: ['busy', 'pruning', 'busy'] });
-    expect(await outcome(validator)).toEqual({ result: participantId('alice'), pauses: [5, 10, 20] });
+    expect(await outcome(validator)).toEqual({ result: buildParticipantId('alice'), pauses: [5, 10, 20] });
     expect(validator.asked.map((query) => query.get('migration_id'))).toEqual(['7', '7', '7', '7']);
   });
 
@@ -230,7 +237,7 @@ describe('splice data-snapshot', () => {
     expect(pauses).toEqual([]);
     expect(validator.asked).toHaveLength(1);
     const [, body] = REFUSALS[refusal];
-    expect(said(result)).not.toContain(typeof body === 'string' ? body : body.error);
+    expect(dumpError(result)).not.toContain(typeof body === 'string' ? body : body.error);
   });
 
   test('gives up on a validator that stays busy', async () => {
@@ -244,37 +251,39 @@ describe('splice data-snapshot', () => {
   test.each([
     ['null', 'null', 'NotASnapshot'],
     ['a null inside', '{"data_snapshot":null,"migration_id":4}', 'NotASnapshot'],
-    ['a cut dump', JSON.stringify(dataSnapshot()).slice(0, -9), 'NotASnapshot'],
+    ['a cut dump', JSON.stringify(buildDataSnapshot()).slice(0, -9), 'NotASnapshot'],
     [
       'a dump without its encryption key',
       JSON.stringify(
-        dataSnapshot({ participant: { ...identitiesDump('alice'), keys: [{ keyPair: key, name: 'namespace' }] } }),
+        buildDataSnapshot({
+          participant: { ...buildIdentitiesDump('alice'), keys: [{ keyPair: key, name: 'namespace' }] },
+        }),
       ),
       'NotASnapshot',
     ],
     [
       'another participant',
-      JSON.stringify(dataSnapshot({ participant: identitiesDump('mallory') })),
+      JSON.stringify(buildDataSnapshot({ participant: buildIdentitiesDump('mallory') })),
       'ForeignParticipant',
     ],
   ])('%s leaves nothing in the vault', async (_, body, name) => {
     await using validator = await startSpliceValidator({ answer: (response) => void response.end(body) });
-    const node = nodeAt(validator, { participant: participantId('alice') });
-    const error = await failureOf(verb.run(node, world.ports({ at: AT })));
+    const node = nodeAt(validator, { participant: buildParticipantId('alice') });
+    const error = await captureRejection(verb.run(node, world.ports({ at: AT })));
     expect(error).toMatchObject({ name, kind: 'violation' });
-    expect(said(error)).not.toContain(key);
+    expect(dumpError(error)).not.toContain(key);
     expect([...world.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
 
   test('a connection that breaks leaves nothing either', async () => {
-    const text = JSON.stringify(dataSnapshot({ acsBytes: 500_000 }));
+    const text = JSON.stringify(buildDataSnapshot({ acsBytes: 500_000 }));
     await using validator = await startSpliceValidator({
       answer: (response) => {
         response.writeHead(200, { 'content-length': text.length });
         response.write(text.slice(0, 200_000), () => response.destroy());
       },
     });
-    const error = await failureOf(verb.run(nodeAt(validator), world.ports({ at: AT })));
+    const error = await captureRejection(verb.run(nodeAt(validator), world.ports({ at: AT })));
     expect(error).toMatchObject({ name: 'HostUnreachable', kind: 'external' });
     expect([...world.vault.objects.keys()].filter((stored) => stored.startsWith('ledgers/'))).toEqual([]);
   });
@@ -287,7 +296,7 @@ describe('splice data-snapshot', () => {
       .toString()
       .replace('"migrationId":4', '"migrationId":5');
     world.vault.objects.set(name, Buffer.from(changed));
-    expect(await failureOf(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({
+    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({
       name: 'RecordUntrusted',
     });
   });
@@ -301,10 +310,10 @@ describe('splice data-snapshot', () => {
     const others = stored();
     const later = { now: () => new Date('2026-12-23T23:11:00.000Z') };
     await verb.run(node, world.ports({ at: '2026-12-23T18:00:00Z' }, later));
-    const { data: nouns } = await removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00.000Z' }));
-    expect(nouns).toMatchObject({ removed: ['data-snapshots/validator-1/2026-12-23T231100.000Z'], remains: [] });
+    const { data } = await removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00.000Z' }));
+    expect(data).toMatchObject({ removed: ['data-snapshots/validator-1/2026-12-23T231100.000Z'], remains: [] });
     expect(stored()).toEqual(others);
-    const again = await failureOf(removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00Z' })));
+    const again = await captureRejection(removeSnapshot.run(node, world.ports({ at: '2026-12-23T18:00:00Z' })));
     expect(again).toMatchObject({ name: 'NoSnapshot', remedy: expect.stringContaining(AT) });
   });
 
@@ -342,6 +351,8 @@ describe('splice data-snapshot', () => {
 
   test('says that there is nothing to place', async () => {
     await using validator = await startSpliceValidator();
-    expect(await failureOf(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({ name: 'NoSnapshot' });
+    expect(await captureRejection(placeSnapshot.run(nodeAt(validator), world.ports()))).toMatchObject({
+      name: 'NoSnapshot',
+    });
   });
 });

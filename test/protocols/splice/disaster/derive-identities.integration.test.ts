@@ -11,8 +11,8 @@ import { deriveIdentities } from '../../../../src/protocols/splice/disaster/deri
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import type { IdentitiesDump } from '../../../../src/protocols/splice/identities-schema.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { failureOf, said } from '../../../support/said.ts';
-import { modeOf, type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';
+import { captureRejection, dumpError } from '../../../support/said.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const testRecorded = fixtures === undefined ? test.skip : test;
@@ -81,9 +81,9 @@ async function* rowsOf(databases: Readonly<Record<string, Rows>>): AsyncGenerato
 }
 
 describe('splice derive-identities', () => {
-  let world: VerbWorld;
+  let world: CommandFixture;
   beforeAll(async () => {
-    world = await verbWorld('splice');
+    world = await createCommandFixture('splice');
   });
   beforeEach(() => world.clear());
   afterAll(async () => {
@@ -110,15 +110,11 @@ describe('splice derive-identities', () => {
     const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
       readDumpRows(dump, tables, { environment: process.env });
-    const {
-      code,
-      data: nouns,
-      text,
-    } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
-    expect({ code, keys: nouns['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
+    const { code, data, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
+    expect({ code, keys: data['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
     const file = join(world.folder, 'identities-participant1.json');
-    expect(nouns['file']).toBe(file);
-    expect(await modeOf(file)).toBe('600');
+    expect(data['file']).toBe(file);
+    expect(await readFileMode(file)).toBe('600');
     const { id, keys, authorizedStoreSnapshot } = JSON.parse(await readFile(file, 'utf8')) as IdentitiesDump;
     const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
     expect(topology.includes(id)).toBe(true);
@@ -135,7 +131,7 @@ describe('splice derive-identities', () => {
       const secret = createPrivateKey({ key: pair.subarray(start), format: 'der', type: 'pkcs8' });
       const open = createPublicKey(secret).export({ format: 'der', type: 'spki' });
       expect([pair.includes(open), topology.includes(open)]).toEqual([true, true]);
-      expect(said(nouns) + text.join() + world.said.join()).not.toContain(pair.toString('base64'));
+      expect(dumpError(data) + text.join() + world.said.join()).not.toContain(pair.toString('base64'));
     }
     // What it has written, `recover` takes.
     const recovered = await recover.run(
@@ -235,10 +231,10 @@ describe('splice derive-identities', () => {
       { participant: PARTICIPANT.replace('ab', 'ac') },
     ],
   ])('refuses a dump of %s, and writes nothing', async (_, databases, why, more) => {
-    const error = await failureOf(derive(databases, nodeWith(more)));
+    const error = await captureRejection(derive(databases, nodeWith(more)));
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', kind: 'usage' });
     expect(error.message).toContain(why);
-    expect(said(error)).not.toContain('secret key');
+    expect(dumpError(error)).not.toContain('secret key');
     await expect(readFile(join(world.folder, 'x.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
@@ -250,7 +246,7 @@ describe('splice derive-identities', () => {
     });
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
       readDumpRows(dump, tables, { environment: process.env });
-    const error = await failureOf(
+    const error = await captureRejection(
       deriveIdentities.run(nodeWith(), ports({}, { openComponent: captured, readDumpRows: dumped })),
     );
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', remedy: expect.stringContaining('new instance') });

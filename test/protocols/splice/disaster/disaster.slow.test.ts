@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { dataSnapshot, startSpliceValidator } from '../../../fakes/splice-validator.ts';
-import { type CliWorld, cliWorld, ended, PROGRAM } from '../../../support/cli/world.ts';
-import { mostMemory } from '../../../support/memory.ts';
-import { identitiesDump } from '../../../support/sets/identities.ts';
-import { modeOf } from '../../../support/verb-ports.ts';
+import { buildDataSnapshot, startSpliceValidator } from '../../../fakes/splice-validator.ts';
+import { type CliFixture, PROGRAM, startCliFixture, waitForResult } from '../../../support/cli/world.ts';
+import { measurePeakMemory } from '../../../support/memory.ts';
+import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
+import { readFileMode } from '../../../support/verb-ports.ts';
 
 const run = promisify(execFile);
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
@@ -20,9 +20,9 @@ const LARGE = 400;
 
 /** The built program, with a vault and databases as after weeks of backups. */
 describe('the day on which a validator is lost', () => {
-  let world: CliWorld;
+  let world: CliFixture;
   beforeAll(async () => {
-    world = await cliWorld();
+    world = await startCliFixture();
     expect((await world.run(['backup'])).status).toBe(0);
   });
   afterAll(async () => {
@@ -37,7 +37,7 @@ describe('the day on which a validator is lost', () => {
 
   /** Runs the program where no file can have more than a megabyte. */
   const onFullDisk = (args: readonly string[]) =>
-    ended(
+    waitForResult(
       spawn('sh', ['-c', 'ulimit -f 2000 && exec "$0" "$@"', process.execPath, PROGRAM, ...args, '--json'], {
         cwd: world.folder,
         env: { ...process.env, ...world.env },
@@ -59,7 +59,7 @@ describe('the day on which a validator is lost', () => {
     const { keys } = JSON.parse(await readFile(join(world.folder, 'a.json'), 'utf8')) as {
       keys: { keyPair: string }[];
     };
-    expect(await modeOf(join(world.folder, 'a.json'))).toBe('600');
+    expect(await readFileMode(join(world.folder, 'a.json'))).toBe('600');
     expect(keys.length).toBeGreaterThan(2);
     for (const { keyPair } of keys) expect(`${first?.stdout}${first?.stderr}`).not.toContain(keyPair);
   });
@@ -91,7 +91,7 @@ describe('the day on which a validator is lost', () => {
   test('a state that is larger than the memory for it goes into the vault', async () => {
     const { json } = await world.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'd.json']);
     const [before = '', after = ''] = JSON.stringify(
-      dataSnapshot({ participant: { ...identitiesDump(), id: String(json['from']) }, acsBytes: 0 }),
+      buildDataSnapshot({ participant: { ...buildIdentitiesDump(), id: String(json['from']) }, acsBytes: 0 }),
     ).split('"acs_snapshot":"');
     await using validator = await startSpliceValidator({
       answer: (response) =>
@@ -103,17 +103,17 @@ describe('the day on which a validator is lost', () => {
     });
     const config = ['--config', await world.config('large.yaml', withoutSignIn(validator.url))];
     const child = world.start(['splice', 'data-snapshot', '--at', '2026-12-01T00:00:00Z', ...config]);
-    const said = ended(child);
-    expect(await mostMemory(child)).toBeLessThan(LARGE);
+    const said = waitForResult(child);
+    expect(await measurePeakMemory(child)).toBeLessThan(LARGE);
     expect(await said).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_KEPT' } });
   });
 
   test('its state of a past time is kept and placed, and the vault is still proven', async () => {
     const { json } = await world.run(['splice', 'recover', '--identity', 'identity.txt', '--to', 'c.json']);
     const at = `${new Date(Date.now() - 3_600_000).toISOString().slice(0, 19)}Z`;
-    const answer = dataSnapshot({
+    const answer = buildDataSnapshot({
       at,
-      participant: { ...identitiesDump(), id: String(json['from']) },
+      participant: { ...buildIdentitiesDump(), id: String(json['from']) },
       acsBytes: 5_000_000,
     });
     await using validator = await startSpliceValidator({
@@ -130,7 +130,7 @@ describe('the day on which a validator is lost', () => {
     expect(placed).toMatchObject({ status: 0, json: { code: 'SNAPSHOT_WRITTEN', migrationId: 4 } });
     const file = join(world.folder, 'domain_migration_dump.json');
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(answer.data_snapshot);
-    expect(await modeOf(file)).toBe('600');
+    expect(await readFileMode(file)).toBe('600');
     expect((await readdir(world.folder)).filter((name) => name.includes('unfinished'))).toEqual([]);
     const { status, stdout } = await world.run(['verify', '--all']);
     expect({ status, foreign: stdout.includes('OBJECT_FOREIGN') }).toEqual({ status: 0, foreign: false });

@@ -5,9 +5,9 @@ import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { failureOf, said } from '../../../support/said.ts';
-import { identitiesDump, kmsDump, participantId } from '../../../support/sets/identities.ts';
-import { modeOf, type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';
+import { captureRejection, dumpError } from '../../../support/said.ts';
+import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../../support/sets/identities.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/verb-ports.ts';
 
 const nodeWith = (more: object = {}): SpliceNode =>
   SpliceNode.parse({
@@ -44,16 +44,16 @@ function holding(dump: object, migrationId?: string, hints = ['alice']): Partial
   const facts = migrationId === undefined ? {} : { 'identities.migrationId': migrationId };
   const set = { node: 'validator-1', seq: 12, facts, components: [] } as unknown as Manifest;
   return {
-    newestSet: async () => set,
+    findNewestSet: async () => set,
     readDumpRows: () => listStores('id' in dump ? String(dump.id) : '', hints),
     openComponent: async () => ({ set, bytes: once(Buffer.from(JSON.stringify(dump))) }),
   };
 }
 
 describe('splice recover', () => {
-  let world: VerbWorld;
+  let world: CommandFixture;
   beforeAll(async () => {
-    world = await verbWorld('splice');
+    world = await createCommandFixture('splice');
   });
   beforeEach(() => world.clear());
   afterAll(async () => {
@@ -61,44 +61,50 @@ describe('splice recover', () => {
   });
 
   test('writes the identities for their owner alone, and the very command for compose', async () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p acme-validator-1 -m 3'));
-    const { code, data: nouns, text } = await recover.run(node, world.ports({}, holding(dump, '3', [])));
+    const { code, data, text } = await recover.run(node, world.ports({}, holding(dump, '3', [])));
     expect(code).toBe('READY_TO_ONBOARD');
     const file = join(world.folder, 'identities-acme-validator-1-20261223.json');
-    expect(nouns).toMatchObject({ file, partyHint: 'acme-validator-1', keys: 'plaintext' });
+    expect(data).toMatchObject({ file, partyHint: 'acme-validator-1', keys: 'plaintext' });
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual(dump);
-    expect(await modeOf(file)).toBe('600');
+    expect(await readFileMode(file)).toBe('600');
     const lines = text.join('\n');
     expect(lines).toContain(
       `(cd /opt/splice && ./start.sh -s https://sv.example.com -p acme-validator-1 -m 3 -o '' -i ${file} -P acme-validator-1-20261223 -w)`,
     );
     expect(lines).toContain(`rm ${file}`);
     for (const { keyPair } of dump.keys as { keyPair: string }[])
-      expect(lines + JSON.stringify(nouns)).not.toContain(keyPair);
+      expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
   test('adds what the start command lacks, and says what a person must put in', async () => {
-    const { text } = await recover.run(nodeWith(compose()), world.ports({}, holding(identitiesDump('alice'), '3')));
+    const { text } = await recover.run(
+      nodeWith(compose()),
+      world.ports({}, holding(buildIdentitiesDump('alice'), '3')),
+    );
     expect(text.join('\n')).toContain('./start.sh -s SPONSOR_SV_URL -p alice -m 3 -o');
     expect(text.join('\n')).toContain('Put your sponsor’s address in place of SPONSOR_SV_URL');
   });
 
   test('leaves a blank for the migration id that start.sh demands, if nothing says it', async () => {
-    const { text } = await recover.run(nodeWith(compose()), world.ports({}, holding(identitiesDump('alice'))));
+    const { text } = await recover.run(nodeWith(compose()), world.ports({}, holding(buildIdentitiesDump('alice'))));
     expect(text.join('\n')).toContain('-p alice -m MIGRATION_ID -o');
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
   test('adds no migration id to a whole command without one, which would name another database', async () => {
     const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
-    const { text } = await recover.run(node, world.ports({}, holding(identitiesDump('alice'), '3')));
+    const { text } = await recover.run(node, world.ports({}, holding(buildIdentitiesDump('alice'), '3')));
     expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
   });
 
   test('gives the values and the secret for Kubernetes', async () => {
     const deployment = { kubernetes: { namespace: 'validator', deployments: ['validator-app', 'participant'] } };
-    const { text } = await recover.run(nodeWith({ deployment }), world.ports({}, holding(identitiesDump('alice'))));
+    const { text } = await recover.run(
+      nodeWith({ deployment }),
+      world.ports({}, holding(buildIdentitiesDump('alice'))),
+    );
     const lines = text.join('\n');
     const file = join(world.folder, 'identities-alice-20261223.json');
     expect(lines).toContain(
@@ -111,15 +117,15 @@ describe('splice recover', () => {
   });
 
   describe('the party hint', () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const kubernetes = { deployment: { kubernetes: { namespace: 'validator', deployments: ['validator-app'] } } };
     const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), world.ports(options, { ...holding(dump, '3', hints), ...more }));
 
     test('is read from the app’s dump, or else from its database', async () => {
-      const { data: nouns, text } = await run(kubernetes, ['acme-treasury-7']);
+      const { data, text } = await run(kubernetes, ['acme-treasury-7']);
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
-      expect(nouns['partyHintSource']).toBe('read from validator-app of validator-1/12');
+      expect(data['partyHintSource']).toBe('read from validator-app of validator-1/12');
       const stored = () => listStores(dump.id, ['acme-2']);
       expect((await run(kubernetes, [], {}, { readDatabaseRows: stored })).data['partyHint']).toBe('acme-2');
     });
@@ -129,7 +135,7 @@ describe('splice recover', () => {
       [['acme-1', 'acme-2'], 'has several: acme-1, acme-2'],
     ])('is asked for if the app has %j, before an id is taken', async (hints, why) => {
       const error = { name: 'PartyHintUnknown', message: expect.stringContaining(why) };
-      expect(await failureOf(run(kubernetes, hints))).toMatchObject(error);
+      expect(await captureRejection(run(kubernetes, hints))).toMatchObject(error);
       expect([...world.vault.objects.keys()]).toEqual([]);
     });
 
@@ -145,92 +151,97 @@ describe('splice recover', () => {
   });
 
   test('speaks against restoring a set of the old participant, and not of the new one', async () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const check = (id: unknown) => {
       const set = { facts: { 'participant.identity': id } } as unknown as Manifest;
       return recover.checkRestore?.(set, world.recordsWith({}));
     };
     expect(await check(dump.id)).toEqual([]);
-    const { data: nouns } = await recover.run(nodeWith(), world.ports({}, holding(dump)));
+    const { data } = await recover.run(nodeWith(), world.ports({}, holding(dump)));
     const warning = expect.stringMatching(/participant alice, .* gave out alice-20261223 .* do not restore/);
     expect(await check(dump.id)).toEqual([warning]);
     expect(await check(dump.id.replace('PAR::', ''))).toEqual([warning]);
-    expect(await check(nouns['participant'])).toEqual([]);
+    expect(await check(data['participant'])).toEqual([]);
   });
 
   test('never gives the same id twice, not even to twenty people at once', async () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const run = (n: number) => recover.run(nodeWith(), world.ports({ to: `${n}.json` }, holding(dump)));
     const given = (await Promise.all(Array.from({ length: 20 }, (_, n) => run(n)))).map(
-      ({ data: nouns }) => nouns['participant'],
+      ({ data }) => data['participant'],
     );
     expect(new Set(given).size).toBe(20);
-    const { data: nouns, text } = await run(20);
-    expect(given).not.toContain(nouns['participant']);
-    expect(nouns['usedBefore']).toHaveLength(20);
+    const { data, text } = await run(20);
+    expect(given).not.toContain(data['participant']);
+    expect(data['usedBefore']).toHaveLength(20);
     expect(text.join('\n')).toContain('given out 2026-12-23T23:10:00.000Z to op on night-machine');
   });
 
   test.each([
-    ['was given out before', 'second', identitiesDump('alice')],
-    ['is the old participant’s own', 'alice', identitiesDump('alice')],
+    ['was given out before', 'second', buildIdentitiesDump('alice')],
+    ['is the old participant’s own', 'alice', buildIdentitiesDump('alice')],
     [
       'is in the old participant’s topology',
       'forgotten',
       {
-        ...identitiesDump('alice'),
+        ...buildIdentitiesDump('alice'),
         authorizedStoreSnapshot: Buffer.from(
-          `\u0001${participantId('alice').replace('PAR::alice', 'forgotten')}`.padEnd(2000),
+          `\u0001${buildParticipantId('alice').replace('PAR::alice', 'forgotten')}`.padEnd(2000),
         ).toString('base64'),
       },
     ],
   ])('refuses an id that %s', async (_, newId, dump) => {
     await recover.run(nodeWith(), world.ports({ newId: 'second' }, holding(dump)));
     const again = recover.run(nodeWith(), world.ports({ newId, to: 'again.json' }, holding(dump)));
-    expect(await failureOf(again)).toMatchObject({ name: 'ParticipantIdTaken', kind: 'refused' });
+    expect(await captureRejection(again)).toMatchObject({ name: 'ParticipantIdTaken', kind: 'refused' });
     await expect(readFile(join(world.folder, 'again.json'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('uses up no id if its file exists, and passes over the file of an earlier recovery', async () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const newFile = async (name: string) => {
       if ((await readdir(world.folder)).includes(name)) throw new Error(`${name} exists`);
       return join(world.folder, name);
     };
-    const run = (options = {}) => recover.run(nodeWith(), world.ports(options, { ...holding(dump), newFile }));
+    const run = (options = {}) =>
+      recover.run(nodeWith(), world.ports(options, { ...holding(dump), resolveNewFilePath: newFile }));
     await writeFile(join(world.folder, 'identities-second.json'), '');
     await expect(run({ newId: 'second' })).rejects.toThrow('identities-second.json exists');
     expect([...world.vault.objects.keys()]).toEqual([]);
     await run();
     expect((await run()).data['file']).toBe(join(world.folder, 'identities-alice-20261223-2.json'));
-    expect(await failureOf(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
+    expect(await captureRejection(run({ newId: 'alice-20261223' }))).toMatchObject({ name: 'ParticipantIdTaken' });
   });
 
   test('keeps the party hint when a recovered validator is lost again', async () => {
-    const dump = identitiesDump('alice');
+    const dump = buildIdentitiesDump('alice');
     const first = await recover.run(nodeWith(), world.ports({ partyHint: 'acme-1' }, holding(dump)));
     const next = { ...dump, id: first.data['participant'] };
-    const { data: nouns } = await recover.run(nodeWith(), world.ports({}, holding(next, undefined, [])));
-    expect(nouns).toMatchObject({ partyHint: 'acme-1', from: next.id });
-    expect(nouns['participant']).not.toBe(next.id);
+    const { data } = await recover.run(nodeWith(), world.ports({}, holding(next, undefined, [])));
+    expect(data).toMatchObject({ partyHint: 'acme-1', from: next.id });
+    expect(data['participant']).not.toBe(next.id);
   });
 
   test('takes identities that somebody has derived, and leaves them where they are', async () => {
-    const { version: _, ...dump } = identitiesDump('alice');
+    const { version: _, ...dump } = buildIdentitiesDump('alice');
     await writeFile(join(world.folder, 'derived.json'), JSON.stringify(dump), { mode: 0o600 });
-    const { data: nouns, text } = await recover.run(
+    const { data, text } = await recover.run(
       nodeWith(compose()),
       world.ports({ from: 'derived.json', partyHint: 'alice' }),
     );
     const file = join(world.folder, 'derived.json');
-    expect(nouns).toMatchObject({ set: null, file, from: dump.id });
+    expect(data).toMatchObject({ set: null, file, from: dump.id });
     expect(text.join('\n')).toContain(`-i ${file} -P alice-20261223`);
     expect(await readdir(world.folder)).toEqual(['derived.json', 'signing-key.pem']);
   });
 
   test.each(['utf8', 'utf16le'] as const)('takes no id for a file in %s with a byte order mark', async (encoding) => {
-    await writeFile(join(world.folder, 'saved.json'), `\ufeff${JSON.stringify(identitiesDump('alice'))}`, encoding);
-    const error = await failureOf(recover.run(nodeWith(), world.ports({ from: 'saved.json' })));
+    await writeFile(
+      join(world.folder, 'saved.json'),
+      `\ufeff${JSON.stringify(buildIdentitiesDump('alice'))}`,
+      encoding,
+    );
+    const error = await captureRejection(recover.run(nodeWith(), world.ports({ from: 'saved.json' })));
     expect(error).toMatchObject({ name: 'IdentitiesUnusable', remedy: expect.stringContaining('dos2unix') });
     expect([...world.vault.objects.keys()]).toEqual([]);
   });
@@ -238,29 +249,31 @@ describe('splice recover', () => {
   test('says where else identities can come from if no set has any', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
-    const error = await failureOf(recover.run(nodeWith(), world.ports({}, { newestSet: async () => newest })));
+    const error = await captureRejection(
+      recover.run(nodeWith(), world.ports({}, { findNewestSet: async () => newest })),
+    );
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
     expect(error.message).toContain('the safe');
   });
 
   test('says the same if there is no set at all', async () => {
-    const error = await failureOf(recover.run(nodeWith(), world.ports()));
+    const error = await captureRejection(recover.run(nodeWith(), world.ports()));
     expect(error).toMatchObject({ name: 'NoIdentities', remedy: expect.stringContaining('--from FILE') });
   });
 
   test('says that keys in KMS are not in the file', async () => {
-    const { text } = await recover.run(nodeWith(), world.ports({}, holding(kmsDump('alice'))));
+    const { text } = await recover.run(nodeWith(), world.ports({}, holding(buildKmsDump('alice'))));
     expect(text.join('\n')).toContain('in KMS, which the new participant must use too: key-of-encryption');
   });
 
   test.each([
-    ['a name that Canton refuses', { newId: 'a b' }, identitiesDump('alice'), 'NameRefused'],
-    ['a hint with a path', { partyHint: '../x' }, identitiesDump('alice'), 'NameRefused'],
-    ['identities without a key', {}, { ...identitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
+    ['a name that Canton refuses', { newId: 'a b' }, buildIdentitiesDump('alice'), 'NameRefused'],
+    ['a hint with a path', { partyHint: '../x' }, buildIdentitiesDump('alice'), 'NameRefused'],
+    ['identities without a key', {}, { ...buildIdentitiesDump('alice'), keys: [] }, 'IdentitiesUnusable'],
   ])('%s: takes no id and writes nothing', async (_, options, dump, name) => {
-    const error = await failureOf(recover.run(nodeWith(), world.ports(options, holding(dump))));
+    const error = await captureRejection(recover.run(nodeWith(), world.ports(options, holding(dump))));
     expect(error).toMatchObject({ name });
-    expect(said(error)).not.toContain(identitiesDump('alice').authorizedStoreSnapshot);
+    expect(dumpError(error)).not.toContain(buildIdentitiesDump('alice').authorizedStoreSnapshot);
     expect([...world.vault.objects.keys()]).toEqual([]);
   });
 });

@@ -4,9 +4,9 @@ import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-comman
 import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
-import { failureOf } from '../../../support/said.ts';
-import { rows } from '../../../support/sets/canton-facts.ts';
-import { type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';
+import { captureRejection } from '../../../support/said.ts';
+import { buildRows } from '../../../support/sets/canton-facts.ts';
+import { type CommandFixture, createCommandFixture } from '../../../support/verb-ports.ts';
 
 const LOGICAL = `global-domain::1220${'cd'.repeat(32)}`;
 const OLD = `${LOGICAL}::35-1`;
@@ -40,8 +40,8 @@ function receiving(...readings: readonly (readonly [synchronizer: string, ts: nu
     queryFacts: async () => {
       const [synchronizer, ts] = left.shift() ?? readings.at(-1) ?? ['', 0];
       const facts: Facts = {
-        common_static_strings: rows({ id: '1', string: 'other' }, { id: '2', string: synchronizer }),
-        common_sequenced_events: rows({ physical_synchronizer_idx: '2', ts: String(ts) }),
+        common_static_strings: buildRows({ id: '1', string: 'other' }, { id: '2', string: synchronizer }),
+        common_sequenced_events: buildRows({ physical_synchronizer_idx: '2', ts: String(ts) }),
       };
       return { facts };
     },
@@ -49,9 +49,9 @@ function receiving(...readings: readonly (readonly [synchronizer: string, ts: nu
 }
 
 describe('splice roll-forward', () => {
-  let world: VerbWorld;
+  let world: CommandFixture;
   beforeAll(async () => {
-    world = await verbWorld('splice');
+    world = await createCommandFixture('splice');
   });
   beforeEach(() => world.clear());
   afterAll(async () => {
@@ -68,9 +68,9 @@ describe('splice roll-forward', () => {
   };
 
   test('gives the line for the console when the participant has caught up', async () => {
-    const { code, status: ends, data: nouns, text } = await run({ successor: NEW }, receiving([OLD, T]));
-    expect({ code, ends }).toEqual({ code: 'READY', ends: undefined });
-    expect(nouns).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
+    const { code, status, data, text } = await run({ successor: NEW }, receiving([OLD, T]));
+    expect({ code, status }).toEqual({ code: 'READY', status: undefined });
+    expect(data).toMatchObject({ synchronizer: OLD, successor: NEW, serial: '1', caughtUp: 'yes' });
     expect(text.join('\n')).toContain(`PhysicalSynchronizerId.tryFromString("${NEW}")`);
     expect(text.join('\n')).toContain(
       'nothing came for 0 seconds, and the newest event is of 2026-12-23T19:12:02.000Z',
@@ -90,13 +90,13 @@ describe('splice roll-forward', () => {
       'UNKNOWN',
       'unknown',
     ],
-  ])('%s', async (_, given, more, code, ends) => {
-    expect(await run(given, more)).toMatchObject({ code, ...(ends && { ends }) });
+  ])('%s', async (_, given, more, code, status) => {
+    expect(await run(given, more)).toMatchObject({ code, ...(status && { status }) });
   });
 
   test('shows no line for the console while events still come', async () => {
-    const { data: nouns, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
-    expect(nouns['steps']).toEqual([]);
+    const { data, text } = await run({ successor: NEW }, receiving([OLD, T], [OLD, T + 1]));
+    expect(data['steps']).toEqual([]);
     expect(text.join('\n')).not.toContain('perform_manual_lsu');
   });
 
@@ -105,16 +105,16 @@ describe('splice roll-forward', () => {
     const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
       const facts: Facts = {
-        common_static_strings: rows({ id: '1', string: OLD.replace('global', 'own') }, { id: '2', string: OLD }),
-        common_sequenced_events: rows(
+        common_static_strings: buildRows({ id: '1', string: OLD.replace('global', 'own') }, { id: '2', string: OLD }),
+        common_sequenced_events: buildRows(
           { physical_synchronizer_idx: '1', ts: String(busy) },
           { physical_synchronizer_idx: '2', ts: String(T) },
         ),
       };
       return { facts };
     };
-    const { code, data: nouns } = await run({ successor: NEW }, { queryFacts: ask });
-    expect({ code, synchronizer: nouns['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
+    const { code, data } = await run({ successor: NEW }, { queryFacts: ask });
+    expect({ code, synchronizer: data['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 
   test('takes the successor from a person when Scan has none', async () => {
@@ -127,6 +127,6 @@ describe('splice roll-forward', () => {
     ['something else than an id', {}, { successor: 'x"y' }, 'SuccessorRefused'],
     ['a watch without end', {}, { watch: 'long' }, 'WatchRefused'],
   ])('refuses %s', async (_, given, options, name) => {
-    expect(await failureOf(run(given, receiving([OLD, T]), options))).toMatchObject({ name, kind: 'usage' });
+    expect(await captureRejection(run(given, receiving([OLD, T]), options))).toMatchObject({ name, kind: 'usage' });
   });
 });

@@ -149,7 +149,7 @@ export function assertTesseraLink(
 }
 
 async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): Promise<PrivateState> {
-  const hashes = job.scanner.hashes();
+  const hashes = job.scanner.getHashes();
   if (hashes.length === 0 && !job.hasTessera) return 'none';
   if (readTesseraLink(job.client, job.places.args, job.environment) !== 'connected') return 'left-out';
   if (hashes.length === 0 || job.client !== 'quorum') return 'restored';
@@ -207,7 +207,7 @@ async function importBatch(
     } finally {
       await target.close();
     }
-    const firstPrivate = job.scanner.firstBlock();
+    const firstPrivate = job.scanner.getFirstBlock();
     if (firstPrivate !== undefined) assertTesseraLink(job, `block ${firstPrivate} has a private transaction`);
     await importBlocks(path);
   } finally {

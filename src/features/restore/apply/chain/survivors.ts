@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import { findHash } from '../../../../vault/chain/replaced-blocks.ts';
+import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 
 /** The part of a node or a history that a comparison needs. */
@@ -13,7 +13,7 @@ export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
 export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[]): Branch {
   return {
     readHead: async () => getEndBlock(records.at(-1))?.number ?? 0,
-    readHash: (number) => findHash(vault, records, number),
+    readHash: (number) => findStoredBlockHash(vault, records, number),
   };
 }
 

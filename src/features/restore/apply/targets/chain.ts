@@ -62,7 +62,7 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
     survivors,
     conflicts,
     after: CLIENT_COMMANDS[client].after,
-    start: listStartSteps({ client, places, needsTessera, genesis, head: head.number, survivors }),
+    start: listStartSteps({ client, paths: places, needsTessera, genesis, head: head.number, survivors }),
   };
 }
 

@@ -239,10 +239,10 @@ export async function readWaits(
   for (const wait of plan.waits.filter(({ node, component }) => node === part.node && component === part.component)) {
     const rule = known.find(({ id }) => id === wait.id);
     if (rule === undefined) continue;
-    const { queries, reached } = rule;
+    const { queries, readProgress } = rule;
     const needed = { stoppedBy: since, seconds: getWaitSeconds(rule, plan.toleranceSeconds) };
     const facts = await withSnapshot(source, environment, (query) => query(queries));
-    found.push({ ...wait, progress: computeWaitProgress(reached(facts), needed) });
+    found.push({ ...wait, progress: computeWaitProgress(readProgress(facts), needed) });
   }
   return found;
 }

@@ -16,7 +16,7 @@ import {
   readCurrentPosition,
   withSnapshot,
 } from '../parts.ts';
-import { findMembers, listWaits } from './duties.ts';
+import { findMembers, listWaits } from './follow-ups.ts';
 import { getComponentConfig, readSurvivor } from './successors.ts';
 
 type Move = FailoverPlan['moves'][number];

@@ -14,7 +14,7 @@ import { type ConfiguredPart, readCurrentPosition, withSnapshot } from '../parts
 import { inspectOldServer, OldServerActive } from './old-server.ts';
 
 /** A database that moves to its standby. */
-export interface Moved extends Successor {
+export interface StandbyMove extends Successor {
   readonly standby: StandbyState;
   readonly source: PostgresSource;
   /** The role that promotes the standby. */
@@ -36,7 +36,7 @@ export async function readStandbys(
   ctx: Context,
   lost: readonly ConfiguredPart[],
   statement: Statement | undefined,
-): Promise<Moved[]> {
+): Promise<StandbyMove[]> {
   const options = { environment: ctx.childEnv };
   const inspected = await Promise.all(
     lost.map(async (part) => {
@@ -46,12 +46,12 @@ export async function readStandbys(
   );
   const active = inspected.flatMap(({ found }) => ('why' in found ? [found.why] : []));
   if (active.length > 0) throw new OldServerActive(active);
-  const moved: Moved[] = [];
+  const moved: StandbyMove[] = [];
   for (const { part, old, source, found } of inspected) {
     if ('why' in found) continue;
     const { id, node, role, reads, config } = part;
     const ledger = { node: config, protocol: getProtocol(config.protocol) };
-    const { state, said: reading } = await readStandby(source, found.idle?.end, options, (query) =>
+    const { state, result: reading } = await readStandby(source, found.idle?.end, options, (query) =>
       readCurrentPosition(part, ledger, query),
     );
     const from = describeSource(old);

@@ -46,7 +46,7 @@ export async function chooseNetworkStates(
   const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
   const { fits, decisions } = await chooseVerifiedStates(ctx, found, {
     verify: options,
-    laws: invariants,
+    invariants: invariants,
     repairedFirst: Object.keys(repairs),
     withRepairs: request.withRepairs === true,
     addStates: (parts) => (logs === undefined ? parts : addPointStates(parts, logs.points, logs.at)),

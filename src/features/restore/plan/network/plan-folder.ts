@@ -13,7 +13,7 @@ import { writeNewFile } from '../../../shared/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { writePlan } from '../../plan-file.ts';
 import { mergeNodeSteps, type NodeSteps } from '../deployment-steps.ts';
-import { listWaits } from '../failover/duties.ts';
+import { listWaits } from '../failover/follow-ups.ts';
 import { mergePreflightItems } from '../node/preflight.ts';
 import type { ConfiguredPart } from '../parts.ts';
 

@@ -17,7 +17,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../vault/concurrency.ts';
 import { findUsableSnapshots } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
-import { readManifest, toAttestedPosition } from '../../../../vault/manifests.ts';
+import { readManifest, toRecordedPosition } from '../../../../vault/manifests.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
 import { toCandidate } from '../choose-set.ts';
@@ -149,7 +149,7 @@ function toState({ candidate, ends }: StoredSet, { component, role }: BarePart):
   const choice = { kind: 'set', set: candidate.id } as const;
   const end = ends.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
-  const { reading, inSnapshot } = toAttestedPosition({ component, role }, end);
+  const { reading, inSnapshot } = toRecordedPosition({ component, role }, end);
   return {
     choice,
     at: Date.parse(end.startedAt),

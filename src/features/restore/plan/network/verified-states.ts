@@ -15,7 +15,7 @@ import { type PartSurvey, PositionUnread } from '../survey-parts.ts';
 
 export interface VerifiedStatesOptions {
   readonly verify: VerifySetOptions;
-  readonly laws: readonly Invariant[];
+  readonly invariants: readonly Invariant[];
   /** See `chooseStates`. */
   readonly repairedFirst: readonly string[];
   /** Whether the others are restored if something has no state that fits. */
@@ -37,8 +37,8 @@ export async function chooseVerifiedStates(
   const damage = new Map<string, string | undefined>();
   for (;;) {
     const parts = surveyed.parts.map((part) => withDamage(part, damage));
-    const decided = chooseStates(options.addStates(parts), options.laws, options.repairedFirst);
-    const [missed] = listRequiredUnreadParts(decided.decisions, options.laws, new Set(surveyed.unread.keys()));
+    const decided = chooseStates(options.addStates(parts), options.invariants, options.repairedFirst);
+    const [missed] = listRequiredUnreadParts(decided.decisions, options.invariants, new Set(surveyed.unread.keys()));
     if (missed !== undefined) throw new PositionUnread(missed, surveyed.unread.get(missed) ?? '');
     if (!decided.fits && !options.withRepairs) return decided;
     const unread = decided.decisions.filter(({ part, choice }) => {

@@ -93,7 +93,7 @@ async function buildNodePlan(ctx: VaultContext, request: RestorePlanRequest, cho
     names,
     file,
     until: getUsableDeadline(at ?? getCaptureStart(set), policy).toISOString(),
-    misfits: conflicts.map(({ text }) => text),
+    conflicts: conflicts.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: chosen.passedOver,
     drill: await findNewestPassedDrill(vault, plan.node, await loadTrustedKeys(vault, verify.publicKeys)),

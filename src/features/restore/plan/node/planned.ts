@@ -13,7 +13,7 @@ export interface PlannedNode extends ApplyCommands {
   readonly names: ReadonlyMap<string, CurrentNames>;
   readonly file: string;
   /** Conflicts with other nodes of the config, if those stay as they are. */
-  readonly misfits: readonly string[];
+  readonly conflicts: readonly string[];
   readonly network?: {
     /** The nodes that are only in the vault. */
     readonly otherNodes: readonly OtherNode[];

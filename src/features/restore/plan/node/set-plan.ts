@@ -204,7 +204,7 @@ async function resolveTargets(
   const intoNode =
     node === undefined || node.databases.size > 0
       ? []
-      : listFetchedComponents(node.node).filter(({ restoreIntoNode: putBack }) => putBack);
+      : listFetchedComponents(node.node).filter(({ restoreIntoNode }) => restoreIntoNode);
   for (const { component, artifact } of proof.artifacts) {
     const source = node?.databases.get(component);
     const running = intoNode.find((each) => each.component === component);

@@ -31,7 +31,7 @@ export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): 
 /** Formats the restore of one node as a Markdown runbook. */
 export function formatNodeRunbook(input: NodeRunbookInput): string[] {
   const { planned, undo } = input;
-  const { plan, names, file, until, misfits, drill } = planned;
+  const { plan, names, file, until, conflicts, drill } = planned;
   const { node, set, sealedAt, createdAt, components, deployment, loses, returns = [], after } = plan;
   const others = planned.network?.aboutOthers ?? [];
   const running = hasTarget(planned, 'node');
@@ -50,7 +50,7 @@ export function formatNodeRunbook(input: NodeRunbookInput): string[] {
     `Run the commands in this order, from the folder with \`${file}\`.`,
     ...formatSection('Other nodes', others.length === 0 ? [] : [OTHER_NODES_TITLE, '', ...formatBullets(others)]),
     ...formatSection('Do not', [
-      ...(misfits.length === 0 ? [] : [formatForkWarning(plan), '', ...formatBullets(misfits), '']),
+      ...(conflicts.length === 0 ? [] : [formatForkWarning(plan), '', ...formatBullets(conflicts), '']),
       ...formatBullets(listDangers(running, undo !== undefined)),
     ]),
     ...formatSection('How long it takes', [

@@ -4,21 +4,21 @@ import {
   createChangedObjectError,
   type Deliverable,
   type Delivered,
+  type DeliveryPosition,
   type DeliveryTotals,
   type Destination,
-  getMemberReach,
+  getMemberPosition,
   isSubscribedToChain,
   MAX_OBJECTS_PER_RECEIPT,
   MemberRefused,
   MemberUnavailable,
   mergeChainCursors,
-  type Reach,
   type Stored,
   wantsChainFiles,
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
-import { type DeliveryUnit, isDamage } from './deliverables.ts';
+import { type DeliveryUnit, isDamageError } from './deliverables.ts';
 import { appendReceipt, type DeliveredState, type ReceiptPorts } from './deliveries.ts';
 import { readMember } from './members.ts';
 
@@ -41,7 +41,7 @@ export interface SharePorts extends ReceiptPorts {
 }
 
 /** The state of one delivery to one member: what the member has, what was added, and why the delivery stopped. */
-export class MemberShare {
+export class MemberDeliverySession {
   readonly member: Member;
   /** Objects stored in this delivery. */
   count: number;
@@ -103,8 +103,8 @@ export class MemberShare {
   }
 
   /** Returns the manifest up to which the member has all the objects of a chain that it subscribes to. */
-  getReach(node: string): Reach | undefined {
-    return getMemberReach(this.#cursors[node], this.member);
+  getPosition(node: string): DeliveryPosition | undefined {
+    return getMemberPosition(this.#cursors[node], this.member);
   }
 
   isMissing({ key, kind }: Deliverable): boolean {
@@ -145,8 +145,8 @@ export class MemberShare {
   /** Whether the member has another object at this key. False if there is none. Stops the delivery like `mayRead`. */
   async hasDifferentObject({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
     try {
-      const there = await this.#destination.read?.(key, this.#signal);
-      return there !== undefined && (await hashStream(there)) !== sha256;
+      const existing = await this.#destination.read?.(key, this.#signal);
+      return existing !== undefined && (await hashStream(existing)) !== sha256;
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return false;
@@ -156,8 +156,8 @@ export class MemberShare {
   /** A document at the member; undefined if it is missing or may not be read. Stops the delivery like `mayRead`. */
   async readDocument(key: string): Promise<Uint8Array | undefined> {
     try {
-      const there = await this.#destination.read?.(key, this.#signal);
-      return there && (await readBoundedDocument(there));
+      const existing = await this.#destination.read?.(key, this.#signal);
+      return existing && (await readBoundedDocument(existing));
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return undefined;
@@ -197,7 +197,7 @@ export class MemberShare {
     } catch (error) {
       if (vaultFailure !== undefined) throw vaultFailure.error;
       // Some destinations copy from the vault themselves, and report damage there.
-      if (isDamage(error) && error !== this.error) throw error;
+      if (isDamageError(error) && error !== this.error) throw error;
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return undefined;
     }
@@ -227,7 +227,7 @@ export class MemberShare {
     const seal = async (): Promise<void> => {
       const hasMissingItems = (isSeal: boolean) =>
         items.some((item) => (item.kind === 'seal') === isSeal && this.isMissing(item));
-      if ((this.getReach(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
+      if ((this.getPosition(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
       for (const item of items.filter(({ kind }) => kind === 'seal')) await this.put(item);
       if (!this.isActive || hasMissingItems(true)) return;
       const moved = wantsChainFiles(this.member) ? cursor : { ...cursor, files: null };

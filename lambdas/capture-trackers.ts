@@ -5,16 +5,16 @@ import { createFinishedCaptureTracker } from '../src/aws/sets/lambda-captures.ts
 import { createRdsTracker } from '../src/aws/snapshots/captures.ts';
 import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 
-type CaptureEndsDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
+type CaptureTrackerDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
 
 /** For `start-capture`, which only confirms that earlier captures ended. Dumps are omitted: they are in the vault. */
-export const createAttestingCaptureEnds = (deps: CaptureEndsDeps): CaptureTrackers => ({
+export const createPredecessorTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
   identities: createFinishedCaptureTracker(),
   rds: createRdsTracker(deps),
 });
 
 /** The capture operations that follow `start` (poll, finish, attest), for each kind of source. */
-export const createDeployedCaptureEnds = (deps: CaptureEndsDeps): CaptureTrackers => ({
-  ...createAttestingCaptureEnds(deps),
+export const createDeployedCaptureTrackers = (deps: CaptureTrackerDeps): CaptureTrackers => ({
+  ...createPredecessorTrackers(deps),
   dump: createDumpTracker({ ...deps, ecs: new ECSClient() }),
 });
