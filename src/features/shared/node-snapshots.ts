@@ -63,7 +63,7 @@ export async function openVolumeJanitor(
   const clusterJanitor = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
     createKubectl(cluster, environment, signal),
   );
-  const ebs = regions.size === 0 ? undefined : await (await import('../../aws/volumes/open.ts')).openEbs();
+  const ebs = regions.size === 0 ? undefined : (await import('../../aws/volumes/open.ts')).openEbs();
   const getRegionJanitor = (region: string) => ebs?.janitor(config.network, region) ?? clusterJanitor;
   return {
     list: async (owner) => {

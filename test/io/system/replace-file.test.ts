@@ -19,7 +19,7 @@ afterEach(() => fs.rmSync(folder, { recursive: true }));
 test.each([replaceFile, replaceFileSync])('%p never writes into the old file, and leaves no other', async (replace) => {
   fs.writeFileSync(file, 'old', { mode: 0o644 });
   fs.linkSync(file, join(folder, 'old'));
-  await replace(file, 'new');
+  await Promise.resolve(replace(file, 'new'));
   const contents = fs.readdirSync(folder).map((name) => `${name}: ${fs.readFileSync(join(folder, name), 'utf8')}`);
   expect(contents).toEqual(['lease: new', 'old: old']);
   expect(fs.statSync(file).mode & 0o777).toBe(0o600);
