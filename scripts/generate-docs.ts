@@ -18,7 +18,7 @@ export async function renderCliReference(): Promise<string> {
     'Results go to stdout, progress and logs to stderr. With `--json` the last thing on stdout is one object,',
     '`{ "ok": …, "code": "…", … }`; after a failure it has `error: { name, message, remedy }`.',
     '',
-    ...renderTable(['every verb', ''], buildOptionRows(cli)),
+    ...renderTable(['every command', ''], buildOptionRows(cli)),
     '',
     ...cli.commands.flatMap((command) => renderCommandSection(command, '##')),
     '## Exit codes',
@@ -58,12 +58,12 @@ const getCommandPath = (command: Command): string =>
 const buildOptionRows = (command: Command): string[][] =>
   command.options
     .filter(({ hidden }) => !hidden)
-    .map(({ flags, description, defaultValue, argChoices }) => [
+    .map(({ flags, description, defaultValue, defaultValueDescription, argChoices }) => [
       `\`${flags}\``,
       [
         description,
         ...(argChoices === undefined ? [] : [`one of ${argChoices.join(', ')}`]),
-        ...(defaultValue === undefined ? [] : [`default \`${defaultValue}\``]),
+        ...(defaultValue === undefined ? [] : [`default \`${defaultValueDescription ?? defaultValue}\``]),
       ].join('; '),
     ]);
 

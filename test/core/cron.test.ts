@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createSchedule } from '../../src/core/schedule.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
-import { buildDailyCron, type Cron, findLastCronStart, toCron } from '../../src/core/time/cron.ts';
+import { type Cron, findLastCronStart, toCron } from '../../src/core/time/cron.ts';
 
 const MINUTE = 60_000;
 const HOUR = 3600;
@@ -58,7 +58,7 @@ describe('a cron', () => {
   });
 
   test('runs a chain one to four times a day, from midnight on', () => {
-    expect(([1, 2, 3, 4] as const).map((times) => buildDailyCron(times).hour)).toEqual([
+    expect(([1, 2, 3, 4] as const).map((times) => toCron(DAY / times).hour)).toEqual([
       '0',
       '0,12',
       '0,8,16',

@@ -9,7 +9,7 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .command('rotate')
     .description('create the next signing key, and sign it with the current one; the config does not change')
-    .option('--key-file <file>', 'the next private key, created if it is missing; default: beside the current one')
+    .option('--key-file <file>', 'the next private key, created if it is missing; default: next to the current one')
     .addOption(new Option('--kms <key>', 'use this key in KMS as the next one, by ARN or alias').conflicts('keyFile'))
     .action(act<SigningKeyRequest>(runKeysRotate));
 }

@@ -52,9 +52,6 @@ export function findLastCronStart(everySeconds: number, timeZone: string, now: D
   }
 }
 
-/** Builds the cron schedule of a chain: one to four runs a day, starting at midnight. */
-export const buildDailyCron = (times: 1 | 2 | 3 | 4): Cron => toCron(DAY_SECONDS / times);
-
 function createNotACronError(everySeconds: number) {
   return new NotACron(
     `a run every ${everySeconds} seconds cannot be written as one schedule of EventBridge`,

@@ -17,8 +17,8 @@ import type { Vault } from '../../core/vault.ts';
 import { describeSource } from '../../io/postgres/connection.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { readOrAddFinding } from '../../vault/verify-log.ts';
+import { readNewestManifest } from '../shared/newest-manifest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** Source addresses by component, in the form that receipts record. */
@@ -42,12 +42,6 @@ export function listDeployedAddresses(config: Config, node: SetNode): Addresses 
 export function listAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
   const dumped = [...databases].map(([component, source]) => [component, describeSource(source)] as const);
   return new Map([...dumped, ...listDeployedAddresses(config, node)]);
-}
-
-/** The newest manifest that can be read. */
-export async function readNewestManifest(vault: Vault, node: string): Promise<Manifest | undefined> {
-  for await (const { value } of readManifestsNewestFirst(vault, node)) return value;
-  return undefined;
 }
 
 /** Reads the addresses from which a set was captured. Skips damaged receipts, which `verify` reports. */

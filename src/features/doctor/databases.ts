@@ -1,6 +1,5 @@
 import { formatBytes } from '../../core/format-bytes.ts';
 import {
-  type Comparison,
   type ComponentReading,
   describePrunedReaders,
   evaluateInvariants,
@@ -20,6 +19,7 @@ import { createPositionReader } from '../backup/capture/positions.ts';
 import { checkVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/apply/errors.ts';
 import { resolveRestoreSources } from '../restore/plan/sources.ts';
+import { formatComparison } from '../shared/format.ts';
 import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type CheckContext, collectFindings, type Finding, fail, ok, unknown, warn } from './check.ts';
@@ -64,15 +64,10 @@ export function comparePositions(
   }
   // Unreadable positions have findings of their own.
   const pruned = describePrunedReaders(verdict.comparisons, readings);
-  if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${describeComparison(each)}`));
+  if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${formatComparison(each)}`));
   const remedy =
     'Reset or onboard the reader again, or take it out of the config. Until then new sets are not verified.';
   return pruned.map((text) => fail(`${name}: ${text}`, remedy));
-}
-
-function describeComparison({ law, scope, lower, upper }: Comparison): string {
-  const on = scope === undefined ? '' : ` on ${scope}`;
-  return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
 }
 
 async function checkDatabase(

@@ -12,15 +12,15 @@ import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { getWaitSeconds, parseTolerance } from './plan/tolerance.ts';
+import { getWaitSeconds } from './plan/tolerance.ts';
 import { getUsersNode } from './plan/users/read.ts';
 
 export interface DeduplicationRequest {
   readonly node?: string;
   /** When the old participant was stopped, in the config's time zone unless it has an offset. Default: now. */
   readonly stopped?: string;
-  /** The synchronizer's ledger-time tolerance, such as `90 seconds`. */
-  readonly tolerance?: string;
+  /** The synchronizer's ledger-time tolerance. */
+  readonly toleranceSeconds?: number | undefined;
   /** Called with the conditions that do not hold yet: when they change, and otherwise once a minute. */
   readonly onPending?: (waits: readonly DedupWait[]) => void;
 }
@@ -54,7 +54,7 @@ export async function awaitDeduplication(ctx: Context, request: DeduplicationReq
   const { ledgerApi } = node;
   const now = () => ctx.clock.now();
   const stoppedBy = parseStopTime(request.stopped, ctx.config.timeZone, now());
-  const tolerance = parseTolerance(request.tolerance);
+  const tolerance = request.toleranceSeconds;
   const api = createLedgerApi(node, createNodePorts(ctx, now, ctx.signal));
   let reported = { state: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {

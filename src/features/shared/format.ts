@@ -1,3 +1,5 @@
+import type { Comparison } from '../../core/sets/positions.ts';
+
 /** `4 s`, `3 min 20 s`, `5 h 12 min`, `2 d 4 h`: the two largest units. */
 export function formatSeconds(seconds: number): string {
   if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;
@@ -36,4 +38,10 @@ export function formatTable(rows: readonly (readonly string[])[]): string[] {
 export function formatAge(instant: string, now: Date): string {
   const seconds = (now.getTime() - Date.parse(instant)) / 1000;
   return seconds < 0 ? `${formatSeconds(-seconds)} ahead of this clock` : `${formatSeconds(Math.floor(seconds))} ago`;
+}
+
+/** Formats two compared positions, such as `app-behind-participant: validator-app 66 ≤ participant 70`. */
+export function formatComparison({ law, scope, lower, upper }: Comparison): string {
+  const on = scope === undefined ? '' : ` on ${scope}`;
+  return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
 }

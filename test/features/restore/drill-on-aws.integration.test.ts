@@ -89,6 +89,9 @@ test.each([
   const printed = await runCli(['drill'], { cwd: folder });
   expect(printed.exit).toBe(exit);
   if (outcome === 'passed') expect(printed.stdout).toContain('on AWS');
+  fake.executions.clear();
+  const { json } = await runCli(['drill', '--json'], { cwd: folder });
+  expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
 });
 
 test('a drill that has only opened files names no recovery time', async () => {

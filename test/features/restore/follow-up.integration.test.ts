@@ -89,7 +89,7 @@ test('deduplication is pending until the synchronizer has passed the stop plus t
     pending.push(...waits);
     abort.abort();
   };
-  const waiting = awaitDeduplication({ ...ctx, signal: abort.signal }, { stopped, tolerance: '2 minutes', onPending });
+  const waiting = awaitDeduplication({ ...ctx, signal: abort.signal }, { stopped, toleranceSeconds: 120, onPending });
   await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
   expect(pending).toMatchObject([{ progress: [{ isOver: false }] }]);
 });

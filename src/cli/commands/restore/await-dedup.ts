@@ -8,7 +8,7 @@ import {
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatDeduplication, formatWaits } from '../../render/restore/await-dedup.ts';
-import { TOLERANCE_OPTION } from './tolerance-option.ts';
+import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 export function defineAwaitDedup(command: Command, act: HandlerFactory): void {
   command
@@ -19,9 +19,14 @@ export function defineAwaitDedup(command: Command, act: HandlerFactory): void {
     .action(act(runAwaitDedup));
 }
 
-async function runAwaitDedup(cli: CliContext, flags: Omit<DeduplicationRequest, 'onPending'>): Promise<CommandResult> {
+interface Flags extends Pick<DeduplicationRequest, 'node' | 'stopped'> {
+  readonly tolerance?: string;
+}
+
+async function runAwaitDedup(cli: CliContext, { tolerance, ...flags }: Flags): Promise<CommandResult> {
   const result = await awaitDeduplication(await loadContext(cli), {
     ...flags,
+    toleranceSeconds: parseTolerance(tolerance),
     onPending: (waits) => {
       for (const line of formatWaits(waits)) cli.note(line);
     },

@@ -1,13 +1,12 @@
 import type { Command } from 'commander';
 import { checkRestore } from '../../../features/restore/check.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/plan/check/json.ts';
-import { parseTolerance } from '../../../features/restore/plan/tolerance.ts';
 import { readCheckablePlan } from '../../../features/restore/plan-file.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatRestoreCheck } from '../../render/restore/check.ts';
-import { TOLERANCE_OPTION } from './tolerance-option.ts';
+import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
 interface CheckFlags {
   readonly wait?: boolean;

@@ -27,7 +27,7 @@ export function definePlan(command: Command, act: HandlerFactory): void {
     )
     .option(
       '--at <time>',
-      'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; sources a little later than their readers',
+      'for databases in RDS or archived by pgBackRest: restore them to this time by their transaction logs, or `latest`; a database that another one reads from is restored to a slightly later time',
     )
     .option('--apart <seconds>', 'with --at: how much later; default: 60', parseSeconds)
     .option('--with-repairs', 'with --lost: plan the others even if no set fits for some of them')

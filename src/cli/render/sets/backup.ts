@@ -1,10 +1,9 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
-import type { Comparison } from '../../../core/sets/positions.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { formatComparison, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { formatBackupHeading, formatChainBackup } from '../chain/backup.ts';
 import { buildIdentitiesRows } from './identities.ts';
 
@@ -31,10 +30,4 @@ export function formatSetBackup(backup: SetBackup): string[] {
     ]),
     ...(backup.status === 'SEALED_INCOMPLETE' ? backup.omitted : []),
   ];
-}
-
-/** Formats two compared positions, such as `app-behind-participant: validator-app 66 ≤ participant 70`. */
-export function formatComparison({ law, scope, lower, upper }: Comparison): string {
-  const on = scope === undefined ? '' : ` on ${scope}`;
-  return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
 }

@@ -1,10 +1,10 @@
-import { link, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { link, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { syncFolder } from '../../../io/system/replace-file.ts';
+import { replaceFile, syncFolder } from '../../../io/system/replace-file.ts';
 import { translateDiskErrors } from '../../../local/disk-errors.ts';
 import { createHolderId, isLocalHolderDead } from '../../../local/holder.ts';
 import type { ServicePorts, StoppableService } from '../../../protocols/fetched.ts';
@@ -158,8 +158,7 @@ async function restartService(
   try {
     await service.start(ports);
   } catch (error) {
-    await writeFile(`${file}.${process.pid}`, serializeNote({ ...note, holder: null }), { mode: 0o600, flush: true });
-    await rename(`${file}.${process.pid}`, file);
+    await replaceFile(file, serializeNote({ ...note, holder: null }), { shared: true });
     throw createNotUndoneError(
       note,
       [requireLedgerholdError(error).message, detail].filter((part) => part !== undefined).join('; '),

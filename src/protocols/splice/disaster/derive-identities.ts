@@ -17,7 +17,7 @@ import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-id
 export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   name: 'derive-identities',
   schema: DeriveIdentitiesJson,
-  summary: 'if no set has the identities: read them out of a dump of the participant’s database, for `splice recover`',
+  summary: 'extract the identities for `splice recover` from a dump of the participant’s database, if no set has them',
   options: [
     {
       flags: '--from <dump>',
@@ -25,7 +25,7 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         'a dump by pg_dump or pg_dumpall; `database` for the participant’s own, running or restored, as the config names it; default: the newest good set',
     },
     { flags: '--set <set>', about: 'node/number, a number, or a slot, for an earlier set' },
-    { flags: '--identity <file>', about: 'age identity that opens the set; `kms` for what AWS KMS encrypted' },
+    { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },
   ],

@@ -24,7 +24,7 @@ export const placeSnapshot: LedgerCommand<SpliceNode> = {
   schema: PlaceSnapshotJson,
   summary: 'decrypt the state that data-snapshot has stored, with the steps to start the validator in the new network',
   options: [
-    { flags: '--identity <file>', about: 'age identity that opens it; `kms` for what AWS KMS encrypted' },
+    { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     PUBLIC_KEY,
     { flags: '--at <time>', about: 'the confirmed time, where there are several; default: the newest' },
     { flags: '--to <file>', about: 'the new file for the unencrypted state; default: domain_migration_dump.json' },

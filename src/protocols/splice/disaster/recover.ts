@@ -36,9 +36,9 @@ import { type PartyHint, resolvePartyHint } from './party-hint.ts';
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   name: 'recover',
   schema: RecoverJson,
-  summary: 'if no database can be restored: the steps to onboard the validator again from its identities',
+  summary: 'print the steps to onboard the validator again from its identities, if no database can be restored',
   options: [
-    { flags: '--identity <file>', about: 'age identity that opens the identities; `kms` for what AWS KMS encrypted' },
+    { flags: '--identity <file>', about: 'age identity file to decrypt with, or `kms` for data encrypted by AWS KMS' },
     { flags: '--set <set>', about: 'node/number, a number, or a slot; default: the newest good one with identities' },
     PUBLIC_KEY,
     { flags: '--to <file>', about: 'the new file for the unencrypted identities; default: identities-NAME.json' },

@@ -21,7 +21,8 @@ import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts
 export const rollForward: LedgerCommand<SpliceNode> = {
   name: 'roll-forward',
   schema: RollForwardJson,
-  summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
+  summary:
+    'check whether the validator can move from a lost network to its successor, and show how (Splice 0.6.2 or later)',
   options: [
     { flags: '--successor <id>', about: 'the new physical synchronizer, if the Scan in the config does not name it' },
     {

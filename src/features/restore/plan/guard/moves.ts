@@ -12,13 +12,9 @@ import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import {
-  type Addresses,
-  listAddresses,
-  readCapturedAddresses,
-  readNewestManifest,
-} from '../../../backup/source-addresses.ts';
+import { type Addresses, listAddresses, readCapturedAddresses } from '../../../backup/source-addresses.ts';
 import type { Context } from '../../../shared/context.ts';
+import { readNewestManifest } from '../../../shared/newest-manifest.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { listRdsTargets } from '../../apply/snapshots.ts';

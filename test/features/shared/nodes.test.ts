@@ -1,20 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import { SecretMissing } from '../../src/config/secrets.ts';
+import { ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
+import { SecretMissing } from '../../../src/config/secrets.ts';
 import {
   assertLocalCaptureSupported,
   describeRdsSnapshotCall,
   listRdsSources,
-} from '../../src/features/backup/snapshot-sources.ts';
+} from '../../../src/features/backup/snapshot-sources.ts';
 import {
   getNode,
   type LoadedConfig,
   NotSupportedYet,
   selectNodes,
   UnknownNode,
-} from '../../src/features/shared/config.ts';
-import { buildRun, parseSlot, prepareNode } from '../../src/features/shared/nodes.ts';
+} from '../../../src/features/shared/config.ts';
+import { buildRun, parseSlot, prepareNode } from '../../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
