@@ -14,7 +14,7 @@ export interface BackupNode {
   readonly everySeconds: number;
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;
-  /** By component: how its database in RDS must replicate, where the config declares it. */
+  /** The declared replication mode of each component's RDS database, by component name. */
   readonly replication?: Readonly<Record<string, Mode>>;
 }
 

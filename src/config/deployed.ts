@@ -25,8 +25,8 @@ interface MonitoredStack {
 }
 
 /**
- * The number of resources in the stacks of the first account that AWS bills by the month. The constructs in `lib` make them;
- * a test compares the two.
+ * Counts the resources that AWS bills monthly in the primary account's stacks. A test compares these counts with the
+ * constructs in `lib`.
  */
 export function countDeployedResources(config: Config): Deployed {
   const groups = groupNodes(config);
@@ -59,7 +59,7 @@ export function countDeployedResources(config: Config): Deployed {
       nodes.filter(({ replicated }) => replicated === true).length +
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sumCounts(nodes.map(({ components: count }) => ({ count }))),
-    // For the bucket, for data keys, for signatures, for alarms. Secrets have one more.
+    // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
     keys: secrets > 0 ? 5 : 4,
     secrets,
   };

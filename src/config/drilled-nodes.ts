@@ -6,13 +6,13 @@ import type { Config } from './schema.ts';
 /** A node that AWS drills: one with databases that are captured as snapshots, or with files that drills may open. */
 export interface DrilledNode {
   readonly node: NodeName;
-  /** Whether it has databases in RDS, so that a drill restores something. */
+  /** Whether the node has databases in RDS, so that a drill restores something. */
   readonly restores: boolean;
-  /** Whether one of them is a cluster. */
+  /** Whether any of the node's RDS databases is a cluster. */
   readonly clusters: boolean;
 }
 
-/** The nodes of `aws.drills`. Empty without it. */
+/** Lists the nodes that get drills on AWS. Empty if the config has no `aws.drills`. */
 export function getDrilledNodes(config: Config): DrilledNode[] {
   const { aws, nodes } = config;
   if (aws?.drills === undefined) return [];

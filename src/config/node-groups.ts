@@ -10,7 +10,7 @@ import type { Config } from './schema.ts';
 export interface NodeGroup {
   readonly nodes: readonly BackupNode[];
   readonly captures: CaptureSources;
-  /** The network that reaches all of them. */
+  /** The VPC from which all nodes of the group are reachable. */
   readonly vpc: VpcPlacement | undefined;
   /** Size and network of dump tasks, by node. */
   readonly fargate: Readonly<Record<string, FargateNode>>;

@@ -8,7 +8,7 @@ export const MISSING = 'is missing';
 
 type Issue = z.core.$ZodIssue;
 
-/** A problem without its position yet. */
+/** A config problem whose line and column have not been looked up yet. */
 interface Finding {
   readonly path: Path;
   readonly message: string;

@@ -3,7 +3,7 @@ const QUOTED = /"(?:[^"\\\n]|\\.)*"|'(?:[^'\n]|'')*'/;
 const ODD_SPACE = /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/;
 const QUOTED_OR_ODD = new RegExp(`${QUOTED.source}|${ODD_SPACE.source}`, 'g');
 
-/** Replaces such characters with plain spaces, except in quotes. All positions stay the same. */
+/** Replaces Unicode spaces outside quotes with plain spaces, one for one, so that error positions stay correct. */
 export const normalizeSpaces = (text: string): string =>
   text.replace(/^\ufeff/, '').replace(QUOTED_OR_ODD, (found) => (found.length === 1 ? ' ' : found));
 

@@ -20,7 +20,7 @@ type StackKind =
   | { readonly group: number }
   | { readonly chain: string };
 
-/** At most 82 of CloudFormation's 128 characters. Names are case-sensitive and have no `_`. */
+/** Builds a stack name of at most 82 characters. CloudFormation allows 128, is case-sensitive and forbids `_`. */
 export function getStackName(network: string, of: StackKind): string {
   const parts = typeof of === 'string' ? [of] : 'chain' in of ? ['Chain', of.chain] : getGroupNamePart(of.group);
   return ['Ledgerhold', network, ...parts].join('-');
@@ -149,7 +149,8 @@ export function buildSnapshotName(kind: SnapshotKind, attempt: Attempt, digest: 
 }
 
 /**
- * With the longest network name, this makes 62 characters. RDS documents a limit of 63 for copies of cluster snapshots.
+ * Digest digits in a snapshot copy's name. With the longest network name, the name has 62 characters; RDS allows 63 for
+ * copies of cluster snapshots.
  */
 const COPY_DIGITS = 14;
 

@@ -13,9 +13,9 @@ export interface Execution {
   readonly status: 'running' | 'succeeded' | 'failed' | 'timed out' | 'aborted';
   readonly startedAt: Date;
   readonly input: unknown;
-  /** Its result, if it succeeded. */
+  /** The execution's result, if it succeeded. */
   readonly output: unknown;
-  /** Its error, if it failed. `cause` may be the JSON of a Lambda's error. */
+  /** The execution's error, if it failed. `cause` may be the JSON of a Lambda's error. */
   readonly error?: { readonly name: string; readonly cause: string };
 }
 
@@ -35,7 +35,7 @@ export interface Executions {
    * If one with this name has ended, rejects with `ExecutionNameTaken`.
    */
   start(name: string, input: object): Promise<string>;
-  /** Undefined if there is none, or it ended longer than 90 days ago. */
+  /** Fetches an execution. Undefined if it does not exist, or ended more than 90 days ago. */
   describe(id: string): Promise<Execution | undefined>;
   listRunning(): Promise<readonly string[]>;
   /** Continues a failed execution after its last finished step. */

@@ -8,7 +8,7 @@ import type { EndReceipt, StartReceipt } from './sets/receipts.ts';
 export interface Finding {
   readonly level: 'violation' | 'unknown' | 'note';
   readonly code: string;
-  /** The component, key or chain that it is about. */
+  /** The component, key or chain that the finding concerns. */
   readonly about: string;
   readonly text: string;
 }

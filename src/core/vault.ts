@@ -51,7 +51,7 @@ export interface Vault {
    */
   read(key: string, range?: ByteRange): AsyncIterable<Uint8Array>;
 
-  /** Undefined if absent. */
+  /** Returns an object's size and modification time, or undefined if the key does not exist. */
   stat(key: string): Promise<StoredObject | undefined>;
 
   /** All objects whose keys start with `prefix` and come after `startAfter`, in ascending byte order of keys. */

@@ -1,4 +1,4 @@
-/** Large enough that the cost of the system call does not matter. */
+/** Buffer size, large enough that the system call overhead per block is negligible. */
 const BLOCK_BYTES = 1024 * 1024;
 const MAX_SPARE_BUFFERS = 16;
 const spare: Buffer[] = [];

@@ -8,7 +8,7 @@ import { checkPrefix, isKey } from '../vault/keys.ts';
 import { ignoreErrorCodes, translateDiskErrors } from './disk-errors.ts';
 import { type FolderTree, NOT_FOUND_CODES, resolveKeyPath, toFileStats } from './folder-tree.ts';
 
-/** Large enough that the cost of the system call does not matter. */
+/** Read size, large enough that the system call overhead per block is negligible. */
 const BLOCK_BYTES = 1024 * 1024;
 /** Never waits for the writer of a pipe, and never follows a symbolic link out of the vault. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
@@ -23,7 +23,7 @@ export async function* readObject(tree: FolderTree, key: string, range?: ByteRan
   }
 }
 
-/** The caller must close the file. Rejects with `NoSuchKey`. */
+/** Opens an object's file for reading. The caller must close it. Rejects with `NoSuchKey`. */
 export async function openObject(tree: FolderTree, key: string): Promise<{ file: FileHandle; stats: Stats }> {
   const path = await resolveKeyPath(tree, key);
   const file =
@@ -86,7 +86,7 @@ async function* walkEntries(query: ListQuery, entries: readonly Entry[]): AsyncG
     if (typeof entry !== 'string') return entry;
     return entry.endsWith('/') ? listFolderEntries(query, entry) : statListedKey(query, entry);
   };
-  // Many callers need only the first object.
+  // Start with a page of one entry, because many callers need only the first object.
   for await (const found of mapInPages(entries, expandEntry, 1)) {
     if (Array.isArray(found)) yield* walkEntries(query, found);
     else if (found !== undefined) yield found;

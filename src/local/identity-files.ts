@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readTextFile } from '../io/text-file.ts';
 
-/** An identity file has a few lines. */
+/** Larger files are not read: an age identity file has only a few lines. */
 const MAX_BYTES = 16_384;
 
 /** Paths of files with an age identity, in these folders but not below them. Unreadable files are skipped. */

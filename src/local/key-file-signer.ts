@@ -6,7 +6,7 @@ import { defineError, getErrorCode } from '../core/errors.ts';
 import type { Signer } from '../core/ports.ts';
 import { computeKeyFingerprint, isP256 } from '../io/signatures.ts';
 
-/** A key has 241 bytes of PEM. */
+/** Size limit for a key file. A P-256 private key takes only 241 bytes in PEM. */
 const MAX_PEM_BYTES = 16_384;
 
 /**
@@ -104,7 +104,7 @@ export const KeyFileUnusable = defineError(
   ],
 );
 
-/** Whoever can read the key can forge sets. */
+/** Other users can access the signing key file, and could forge sets with it. */
 export const KeyFileExposed = defineError('KeyFileExposed', 'usage', (path: string, mode: number) => [
   `the signing key file ${path} has mode ${(mode & 0o777).toString(8)}: not only its owner can use it`,
   `Run \`chmod 600 ${path}\`. In Kubernetes, mount the Secret with \`defaultMode: 0440\` and give the pod an \`fsGroup\`. If strangers had access to it, make a new key.`,

@@ -13,7 +13,7 @@ import { NOT_FOUND_CODES } from './folder-tree.ts';
  */
 export const RESERVE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
-/** Enough for a tombstone, its signature and their folder. */
+/** Bytes of the reserve to free at a time: enough for a tombstone, its signature and their folder. */
 const STEP_BYTES = 64 * 1024;
 
 const getReservePath = (folder: string): string => join(folder, UNFINISHED, RESERVE);

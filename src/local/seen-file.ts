@@ -14,7 +14,7 @@ export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
 /** The state of this verification could not be written. The file has not changed. */
 export const SeenNotKept = defineError('SeenNotKept', 'external');
 
-/** Enough for a hundred manifests of each of a hundred chains. */
+/** Size limit of the file: enough for 100 chains with 100 manifests each. */
 const MAX_FILE_BYTES = 2 ** 20;
 /** Generous, since the lock is normally held for milliseconds. */
 const LOCK_TIMEOUT_MS = 10_000;

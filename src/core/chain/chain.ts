@@ -44,7 +44,7 @@ export type Evidence = z.infer<typeof Evidence>;
 export const ChainAgreement = z.strictObject({
   format: z.literal('ledgerhold/chain-agreement/1'),
   ...attemptFields,
-  /** Number of the newest manifest at that time; 0 if there was none. This attempt seals the next one. */
+  /** Number of the newest manifest when the agreement was made, or 0. This attempt seals the next manifest. */
   after: z.int().min(0),
   /** The end of the last record that is still part of the chain; null if there is none. */
   base: BlockRef.nullable(),

@@ -4,9 +4,9 @@ import { BlockNumber, type ChainManifest } from './chain.ts';
 
 /** Blocks that exist on the network but that a run does not export. */
 export const Backlog = z.strictObject({
-  /** The newest block that a node had. */
+  /** The highest block number that any node reported. */
   newest: BlockNumber,
-  /** When the first of these blocks was made. */
+  /** When the first unexported block was produced. */
   since: Instant,
   /** The response of each node that prevents the export of these blocks. Empty if no node does. */
   causes: z.array(z.string()),
@@ -32,7 +32,7 @@ export type Observed = Pick<ChainObservations, 'backlog' | 'replaced'>;
 
 /** Replaced final blocks, with the run that found them. */
 export interface Replacement extends Replaced {
-  /** When that run was sealed. */
+  /** When the run that detected the replacement was sealed. */
   readonly at: string;
   /** `<node>/<seq>` of the last manifest with the earlier branch. */
   readonly set: string;

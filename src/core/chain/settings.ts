@@ -17,7 +17,7 @@ export const StoredSettings = z.strictObject({
   /** SHA-256 of the bytes of version `n - 1`; null for the first. */
   previous: Sha256.nullable(),
   at: Instant,
-  /** Who changed it. */
+  /** Who changed the settings. */
   by: z.string().min(1).max(300),
   ...ChainSettings.shape,
 });

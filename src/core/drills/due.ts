@@ -4,7 +4,7 @@ import type { DrillRecord } from '../sets/drill.ts';
 /** The schedule fires once a day and a drill takes hours, so a drill is due half a day before its deadline. */
 const EARLY_DAYS = 0.5;
 
-/** Whether a node needs a drill. One that did not pass is repeated the next day. */
+/** Whether a node needs a drill. A drill that did not pass is repeated the next day. */
 export function isDrillDue(last: DrillRecord | undefined, everyDays: number, now: Date): boolean {
   if (last?.outcome !== 'passed') return true;
   const days = (now.getTime() - Date.parse(last.endedAt)) / 1000 / DAY_SECONDS;

@@ -26,7 +26,7 @@ export const DrillRunning = defineError('DrillRunning', 'refused', (node: string
   'Wait until it ends, or stop it. The next drill removes what a stopped one has left.',
 ]);
 
-/** No set of the node can be drilled on AWS. */
+/** The node has no set that a drill on AWS could restore. */
 export const NothingToDrill = defineError('NothingToDrill', 'usage', (node: string, why: string) => [
   `there is nothing to restore on AWS for ${node}: ${why}`,
   'For sets of dumps run `ledgerhold drill` on a machine with PostgreSQL.',

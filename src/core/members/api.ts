@@ -130,7 +130,7 @@ const DownloadView = z.strictObject({
   expiresAt: z.string(),
 });
 
-/** Long enough to start a download, which may then take any time. Short, because anybody with the URL can use it. */
+/** Lifetime of a download URL. Only the download's start must fall within it. Short, as anybody can use the URL. */
 export const DOWNLOAD_SECONDS = 900;
 
 const BackupView = z.strictObject({
@@ -160,7 +160,7 @@ export interface Route {
   readonly method: 'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE';
   /** Path template in OpenAPI syntax. */
   readonly path: string;
-  /** Whose AWS account may call it: that of the member `{id}`, or the operator's. */
+  /** Which AWS account may call the route: the account of member `{id}`, or the operator's. */
   readonly who: 'member' | 'operator';
   readonly summary: string;
   readonly query?: z.ZodType;

@@ -11,7 +11,7 @@ export interface Deliverable {
   readonly sha256: Sha256;
   /** Files and documents come before the manifest that lists them. The manifest and its signature come last. */
   readonly kind: 'file' | 'document' | 'seal';
-  /** Number of the manifest that adds it; absent if none does. */
+  /** Number of the manifest that adds this object; absent if no manifest does. */
   readonly manifest?: Seq;
   /** The content of a document, cached because it had to be read anyway. */
   readonly bytes?: Uint8Array;
@@ -51,7 +51,7 @@ export const DeliveryPosition = z.strictObject({
   /** Digest of the manifest. */
   sha256: Sha256,
   sealedAt: Instant,
-  /** The last block up to there; null if there is none. */
+  /** The last block of the history as of this manifest; null if the history has no block. */
   block: BlockNumber.nullable(),
 });
 export type DeliveryPosition = z.infer<typeof DeliveryPosition>;
@@ -99,7 +99,7 @@ export function mergeChainCursors(a: Cursor | undefined, b: Cursor): Cursor {
 /** Sums over all receipts since the destination was registered. */
 export const DeliveryTotals = z.strictObject({
   objects: z.int().min(0),
-  /** Number of chain files among them. */
+  /** How many of the delivered objects are chain files. */
   files: z.int().min(0),
   bytes: z.int().min(0),
   /** Objects that existed already, and that only the member can read. */
@@ -130,7 +130,7 @@ export const DeliveryReceipt = z.strictObject({
       size: z.int().min(0),
       sha256: Sha256,
       kind: z.enum(['file', 'document', 'seal']),
-      /** Number of the manifest that adds it; absent for the format and public keys. */
+      /** Number of the manifest that adds this object; absent for the format file and public keys. */
       manifest: Seq.optional(),
       at: Instant,
       ...Stored.shape,

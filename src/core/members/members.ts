@@ -66,7 +66,7 @@ export const Member = z.strictObject({
   wasSound: z.literal(true).optional(),
   /** Present if the member left by itself: it may register again. If an operator removed it, only an operator can. */
   mayReturn: z.literal(true).optional(),
-  /** Why it is degraded or suspended. In other states, why the last check could not be made. */
+  /** Why the member is degraded or suspended. In other states: why the last check could not run. */
   fault: MemberFault.nullable(),
   /** While degraded: the number of failures in a row, and the time of the next try. */
   retry: z.strictObject({ failures: z.int().min(1), at: Instant }).nullable(),
@@ -77,7 +77,7 @@ export type Member = z.infer<typeof Member>;
 
 /** Ties an action to one registration: the action is refused if another destination was registered meanwhile. */
 interface RegistrationRef {
-  /** The member's `since` at that time; absent: the current destination. */
+  /** The member's `since` when the action began. If absent, the action applies to the current destination. */
   readonly since?: number;
 }
 

@@ -14,7 +14,7 @@ export interface MemberAccess {
   readonly member: string;
   /** The account of the network's operator: 12 digits. */
   readonly operatorAccount: string;
-  /** The operator's Region, if the name of its role has it. */
+  /** The operator's Region, if the delivery role's name includes it. */
   readonly operatorRegion?: string | undefined;
   readonly bucket: string;
   /** Full ARN of the member's own KMS key for the bucket. Undefined: S3-managed keys (SSE-S3). */

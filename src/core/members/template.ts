@@ -15,7 +15,7 @@ export const MemberBucketSpec = z.strictObject({
   network: NetworkName,
   member: NetworkName,
   operatorAccount: z.string().regex(/^\d{12}$/, { error: 'an account has 12 digits' }),
-  /** The operator's Region, if the name of its role has it: `aws.regionInNames` of its config. */
+  /** The operator's Region, if the delivery role's name includes it (`aws.regionInNames` in the operator's config). */
   operatorRegion: z
     .string()
     .regex(new RegExp(`^${REGION}$`), { error: 'write a Region, such as eu-central-1' })
@@ -29,7 +29,7 @@ export const MemberBucketSpec = z.strictObject({
   key: z
     .union([z.literal('new'), z.string().regex(KEY_ARN, { error: 'write the full ARN of a key, arn:aws:kms:…:key/…' })])
     .optional(),
-  /** How long S3 lets nobody remove delivered files. Default: no lock. */
+  /** Object Lock mode and period for delivered files. Default: no lock. */
   lock: z
     .strictObject({
       mode: z.enum(['GOVERNANCE', 'COMPLIANCE']),

@@ -37,9 +37,9 @@ export interface DeliverableIndex {
 
 /** The state accumulated from the earlier receipts of the same registration. */
 export interface ReceiptContext {
-  /** The receipt before this one. Undefined if there is none, or it is not `known`. */
+  /** The previous receipt. Undefined if there is none, or it is unreadable (`known` is false). */
   readonly before: DeliveryReceipt | undefined;
-  /** False if the receipt before this one cannot be read. */
+  /** False if the previous receipt cannot be read. */
   readonly known: boolean;
   /** The vault objects that the earlier receipts list. Verifying a receipt adds its objects. */
   readonly deliveredObjects: Set<DeliverableObject>;

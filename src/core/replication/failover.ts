@@ -12,7 +12,7 @@ export interface StandbyState {
   readonly isPaused: boolean;
   /** Whether a primary is still streaming to the standby. */
   readonly isReceiving: boolean;
-  /** Bytes of the write-ahead log that it must still replay. A promotion replays them. */
+  /** Bytes of write-ahead log that the standby has not replayed yet. A promotion replays them. */
   readonly unreplayed: bigint;
   /** The value of `synchronous_standby_names`, which takes effect after promotion. */
   readonly waitsFor: string;

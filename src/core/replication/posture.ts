@@ -18,7 +18,7 @@ export interface Primary {
 }
 
 export interface Standby {
-  /** Its `application_name`. */
+  /** The standby's `application_name`. */
   readonly name: string;
   /** Whether commits wait for this standby. */
   readonly isSynchronous: boolean;

@@ -11,7 +11,7 @@ export interface RdsReplicationInfo {
   readonly engine: string;
   /** Whether RDS keeps a standby in another availability zone. */
   readonly multiAz: boolean;
-  /** Its read replicas. */
+  /** Identifiers of the database's read replicas. */
   readonly replicas: readonly string[];
 }
 

@@ -35,7 +35,7 @@ export function buildBackupGuard(entries: readonly RestoreEntry[]): BackupGuard 
     if (act === 'ended') unfinished = undefined;
     if (act === 'moved') moves = [...moves, ...sources.map((move) => ({ ...move, since, plan }))];
     if (act !== 'undone') continue;
-    // The node goes back to what it had, and now the restored database is the abandoned one.
+    // After an undo the node uses its old database again, so the restored database counts as replaced.
     const back = moves
       .filter((move) => move.plan === plan)
       .flatMap(({ component, at, replaces: [old] }) =>
@@ -51,7 +51,7 @@ function listImpliedMoves(entries: readonly RestoreEntry[]): ImpliedMove[] {
   for (const { act, at: since, databases = [], sources = [] } of entries) {
     for (const { component } of act === 'undone' ? databases : sources) implied.delete(component);
     for (const { component, database: restored, keptAs } of act === 'restored' ? databases : []) {
-      // The name under which a dump's old database is kept has underscores.
+      // Skip restores of dumps: their `keptAs` name has underscores, so it is not an RDS identifier.
       if (keptAs === null || !RdsIdentifier.safeParse(keptAs).success) continue;
       const earlier = implied.get(component);
       const left = earlier === undefined ? [keptAs] : [keptAs, earlier.restored, ...earlier.left];

@@ -17,7 +17,7 @@ export const Survivor = z.strictObject({
   name: z.string(),
   kind: z.enum(['node', 'copy']),
   state: z.enum(['ahead', 'same', 'behind', 'other-branch', 'other-chain', 'unknown']),
-  /** The number of its newest block, if it has answered. */
+  /** The newest block number of the node or copy. Absent if it did not respond. */
   head: BlockNumber.optional(),
   /** The head that the node reports, if lower than `head`: the node has lost the state of the later blocks. */
   shown: BlockNumber.optional(),

@@ -12,7 +12,7 @@ export interface Candidate {
   /** When the first capture started, if known: the state may be as old as this. ISO 8601, UTC. */
   readonly takenAt?: string;
   readonly verdict: Verdict['status'];
-  /** Whether retention has removed its artifacts. */
+  /** Whether retention has removed the set's artifacts. */
   readonly expired: boolean;
   /** Keys that the manifest cites, but that the vault does not have. */
   readonly missing: readonly string[];
@@ -41,7 +41,7 @@ export interface ChooseSetOptions {
   readonly now: Date;
   /** From the protocol: a node restored from an older set cannot join the network again. */
   readonly policy: { readonly maxAgeDays: number; readonly maxAgeReason: string };
-  /** Only sets that were sealed before this. */
+  /** Consider only sets that were sealed at or before this time. */
   readonly to?: Date;
   /** Only the set with this id. */
   readonly set?: string;

@@ -36,7 +36,7 @@ export interface Part {
   readonly id: string;
   readonly node: string;
   readonly role: string;
-  /** The id of the only component that this one reads from. Default: all that its role reads from. */
+  /** The id of this component's only source. Default: every component that its role reads from. */
   readonly reads?: string | undefined;
   /** Possible states, the preferred one first. For a surviving component, the first is `stay`. */
   readonly states: readonly State[];
@@ -347,7 +347,7 @@ const buildSharedScopePositions = (lower: Side, upper: Side): ScopePositions[] =
   });
 
 /**
- * Builds lanes for post-upgrade scopes that the upper part has in none of its states, because it is lost and was last
+ * Builds positions for post-upgrade scopes that the upper part has in no state, because it is lost and was last
  * captured before the upgrade. A reader with events from after the upgrade conflicts with all these states.
  */
 function buildUpgradeScopePositions(lower: Side, upper: Side, { others, lineage }: Upgrades): ScopePositions[] {
@@ -369,7 +369,7 @@ function hasLeftScope({ upper }: ScopePositions, { states }: Part, sourceIndex: 
   );
 }
 
-/** Whether a component survives and currently has this scope. If so, its own link to the reader decides. */
+/** Whether a component survives and currently has this scope. Such a component is compared with the reader itself. */
 const isServingScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 

@@ -10,15 +10,15 @@ export interface LeftoverDatabase {
    * a restored database that was in place until the restore was undone.
    */
   readonly kind: 'unfinished' | 'before' | 'taken-back';
-  /** The set of that restore, `<node>/<seq>`. */
+  /** The set whose restore left this database, as `<node>/<seq>`. */
   readonly set: string;
-  /** The plan of that restore. Databases with the same one belong together. Null if an earlier version did not record it. */
+  /** The restore's plan id, shared by all databases of that restore. Null if an earlier version did not record it. */
   readonly plan: string | null;
   /** When the restore was made or undone; null if an earlier version did not record it. */
   readonly at: string | null;
-  /** Whether it may be removed. False while no other database has the node's state. */
+  /** Whether the database may be dropped. False while no other database has the node's state. */
   readonly removable: boolean;
-  /** When it is safe to remove it, as text. */
+  /** Advice for the user on when the database can safely be dropped. */
   readonly when: string;
 }
 
@@ -35,7 +35,7 @@ export interface NodeOnServer {
   readonly node: string;
   /** The databases that the node uses on this server. */
   readonly open: readonly string[];
-  /** SHA-256 of its sets' manifests. */
+  /** SHA-256 digests of the manifests of the node's sets. */
   readonly manifests: ReadonlySet<string>;
 }
 

@@ -43,7 +43,7 @@ export const NetworkPlan = z.strictObject({
       node: NodeName,
       set: z.string(),
       sealedAt: Instant,
-      /** The earliest point in time, if it restores by transaction logs. */
+      /** The earliest target time, for a point-in-time restore from transaction logs. */
       to: Instant.optional(),
       components: z.array(ComponentName),
       /** When the restored state becomes too old. */

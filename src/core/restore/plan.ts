@@ -36,7 +36,7 @@ export const Target = z.discriminatedUnion('kind', [
     database: z.string(),
     /** The database is restored and checked under this name first. It has a number if the name is taken. */
     beside: z.string(),
-    /** New name of the old database, if there is one. It may have a number too. */
+    /** The name to which the old database, if any, is renamed. Gets a numeric suffix if the name is taken. */
     keptAs: z.string(),
   }),
   /** A snapshot becomes a new instance or cluster with the same settings as the one in use. */
@@ -57,7 +57,7 @@ export const Target = z.discriminatedUnion('kind', [
   }),
   /** The operator creates the server's volume from its snapshot. `apply` then verifies this database's content. */
   z.strictObject({ kind: z.literal('volume'), snapshot: z.string(), server: z.string(), database: z.string() }),
-  /** Put back into the running node at this address. */
+  /** The artifact is restored into the running node at this address. */
   z.strictObject({ kind: z.literal('node'), at: z.string() }),
   /** A file that the restore does not put back. `how` explains its purpose and how to retrieve it. */
   z.strictObject({ kind: z.literal('file'), how: z.string() }),
@@ -76,7 +76,7 @@ export type DeploymentSteps = z.infer<typeof DeploymentSteps>;
 /** The plan for a restore. `apply` does exactly this. */
 export const RestorePlan = z.strictObject({
   format: z.literal('ledgerhold/restore-plan/1'),
-  /** Makes this plan different from others for the same set. Plans of earlier versions have none. */
+  /** Distinguishes this plan from other plans for the same set. Absent in plans of earlier versions. */
   id: z.string().min(1).optional(),
   createdAt: Instant,
   /** `file:///…` or `s3://bucket/prefix`. */
@@ -113,7 +113,7 @@ export const RestorePlan = z.strictObject({
   /** What the node recovers automatically afterwards. Absent in plans of earlier versions. */
   returns: z.array(z.string()).optional(),
   after: z.array(z.string()),
-  /** The file of the network's plan that this one belongs to. The node must not start before all of it is restored. */
+  /** File name of the network plan that includes this plan. The node must stay stopped until all of it is applied. */
   partOf: z.string().optional(),
 });
 export type RestorePlan = z.infer<typeof RestorePlan>;

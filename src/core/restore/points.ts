@@ -109,9 +109,9 @@ export function createRoleDelayLookup(
 
 /** The database of a component, and the time that it is restored to. */
 export interface Point {
-  /** Its identifier in RDS, or the name of its server. */
+  /** The database's RDS identifier, or the name of its self-hosted server. */
   readonly source: string;
-  /** Absent in RDS. */
+  /** The database's self-hosted server. Absent for RDS. */
   readonly server?: SelfHostedServer | undefined;
   readonly at: number;
   /** See `LogWindow`. */

@@ -3,7 +3,7 @@ import type { Target } from './plan.ts';
 
 export type RdsTarget = Extract<Target, { kind: 'rds' }>;
 
-/** An instance or cluster with the name `beside`. */
+/** Identifies a restored RDS instance or cluster. `beside` is its name. */
 export interface NamedInRds {
   readonly beside: string;
   readonly snapshot: Pick<RdsTarget['snapshot'], 'kind'>;

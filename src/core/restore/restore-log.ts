@@ -36,9 +36,9 @@ export const RestoreEntry = z.strictObject({
         database: z.string(),
         /** The new name of the old database; null if there was none. */
         keptAs: z.string().nullable(),
-        /** The point in time that it was restored to by its log. */
+        /** The target time of a point-in-time restore. */
         to: Instant.optional(),
-        /** The position at that time. Recorded only for a standby that was promoted. */
+        /** The ledger position at time `to`. Recorded only for a promoted standby. */
         position: z.array(Counter).optional(),
       }),
     )

@@ -25,7 +25,7 @@ export interface SelfHostedServer {
 
 /** A self-hosted server that is restored to a point in time from its archived WAL. */
 export interface LoggedServer extends SelfHostedServer {
-  /** Ids of the components whose databases it has. */
+  /** Ids of the components whose databases are on this server. */
   readonly parts: readonly string[];
   readonly at: number;
 }
@@ -33,9 +33,9 @@ export interface LoggedServer extends SelfHostedServer {
 /** The manual steps on a server, in order. The old data directory is not changed. */
 export interface ServerSteps {
   readonly restore: Command[];
-  /** After the positions were compared, and before the nodes start. */
+  /** Commands that turn WAL archiving back on. Run after the positions were compared, before the nodes start. */
   readonly archive: Command[];
-  /** When the nodes run again. */
+  /** Commands that take a new full backup once the nodes are running again. */
   readonly backup: Command[];
 }
 

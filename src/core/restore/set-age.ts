@@ -35,7 +35,7 @@ export function getAgeWarning({ state, days, limitDays }: SetAge): string | unde
   return state === 'old' ? `${age}: take a new set` : `${age}: take a new set before it is too old`;
 }
 
-/** Why a plan accepts a set for which `isAgeless` holds. */
+/** The reason that a plan records for accepting an old set that is exempt from the age limit. */
 export const AGE_EXEMPTION_REASON =
   'the age limit does not apply: the sequencer goes back too, and its pruning is compared';
 

@@ -11,7 +11,7 @@ export interface LostVolume {
   readonly snapshot: string;
   /** The components stored on the volume, for display. */
   readonly components: readonly string[];
-  /** Whether it has the files of a PostgreSQL server. */
+  /** Whether the volume holds a PostgreSQL server's data directory. */
   readonly isServer: boolean;
   /** The command that writes the new claim to `file`. */
   readonly fetch: string;

@@ -2,9 +2,9 @@ import type { Encryption } from '../ports.ts';
 
 /** Identifiers of a component's private keys. Never contains key material. */
 export interface NodeKeys {
-  /** Fingerprints. */
+  /** Fingerprints of the private keys. */
   readonly keys: readonly string[];
-  /** KMS keys that hold these keys, or encrypt them. Without one of them the component cannot start. */
+  /** KMS keys that hold or encrypt the private keys. The component cannot start if any of them is missing. */
   readonly kmsKeys: readonly string[];
 }
 

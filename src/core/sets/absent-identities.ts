@@ -18,12 +18,12 @@ const Kind = z.enum(['missing', 'kept-elsewhere']);
 /** Why a set has no identities. */
 const Reason = z.strictObject({
   absent: Kind,
-  /** Why they are missing, or where they are kept. One sentence that quotes nothing from the node's answer. */
+  /** Why the identities are missing, or where they are stored. One sentence that never quotes the node's response. */
   why: z.string().min(1),
-  /** Name and remedy of the error that made them missing. */
+  /** Name and remedy of the error that prevented capturing the identities. */
   error: z.string().optional(),
   remedy: z.string().optional(),
-  /** The newest earlier set that has them, `<node>/<seq>`. */
+  /** The newest earlier set that contains the identities, as `<node>/<seq>`. */
   lastIn: z.string().optional(),
 });
 export type Absence = z.infer<typeof Reason>;
@@ -73,7 +73,7 @@ export interface IdentitiesState extends Partial<Omit<Absence, 'absent'>> {
   readonly state: 'held' | Absence['absent'];
 }
 
-/** Undefined if the ledger has no identities. */
+/** Returns whether a set holds the node's identities, and why not. Undefined if the ledger has no identities. */
 export function getIdentitiesState(manifest: ManifestFacts): IdentitiesState | undefined {
   if (!manifest.components.some(({ role }) => role === 'identities')) return undefined;
   const absence = findIdentitiesAbsence(manifest);

@@ -4,7 +4,7 @@ import type { Lease } from './manifest.ts';
 export interface RunFolder {
   readonly slot: string;
   readonly fence: number;
-  /** Whether a manifest cites it, also an expired one. */
+  /** Whether any manifest, even an expired one, references this folder. */
   readonly cited: boolean;
   /** The newest version of the slot's lease. */
   readonly lease: Pick<Lease, 'state' | 'fence' | 'at' | 'expiresAt'> | undefined;

@@ -40,7 +40,7 @@ export const Manifest = z.strictObject({
       z.strictObject({
         component: ComponentName,
         role: z.string(),
-        /** The one component that it reads from. Default: all that its role reads from. */
+        /** This component's only source. Default: every component that its role reads from. */
         reads: ComponentName.optional(),
         start: z.strictObject({ key: z.string(), sha256: Sha256 }),
         end: z.strictObject({ key: z.string(), sha256: Sha256 }),

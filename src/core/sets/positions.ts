@@ -11,7 +11,7 @@ export const Counter = z.strictObject({
   value: z.string().regex(/^-?\d+$/),
   /** `microseconds`: UTC since 1970. */
   unit: z.enum(['offset', 'microseconds', 'block']),
-  /** Table and column it was read from. */
+  /** The table and column that the counter was read from. */
   source: z.string(),
 });
 export type Counter = z.infer<typeof Counter>;

@@ -42,7 +42,7 @@ export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external',
 /** The first snapshot of a large database takes longer than this, the later ones take minutes. */
 const MAX_STOP_MINUTES = 30;
 
-/** Throws `StoppedTooLong`. `seconds`: since the snapshots were requested. `open`: databases whose snapshot is not available. */
+/** Throws `StoppedTooLong` if `seconds`, the time since the snapshots were requested, exceeds the limit. */
 export function assertStopWithinLimit(open: readonly string[], seconds: number): void {
   if (seconds > MAX_STOP_MINUTES * 60) throw new StoppedTooLong(open.join(', '), MAX_STOP_MINUTES);
 }

@@ -12,7 +12,7 @@ export interface RetainableSet {
   readonly verdict: Verdict['status'];
   /** For ledgers with identities; `missing` if the set should have them. */
   readonly identities?: IdentitiesState['state'] | undefined;
-  /** Whether a person has pinned it. */
+  /** Whether a user has pinned the set, which protects it from retention. */
   readonly pinned?: boolean;
 }
 

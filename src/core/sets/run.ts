@@ -12,7 +12,7 @@ export const Components = z
     z.strictObject({
       component: ComponentName,
       role: z.string(),
-      /** The one component that it reads from. Default: all that its role reads from. */
+      /** This component's only source. Default: every component that its role reads from. */
       reads: ComponentName.optional(),
     }),
   )

@@ -1,7 +1,7 @@
 import { defineError } from '../errors.ts';
 import type { Lease } from './manifest.ts';
 
-/** Another attempt has taken the slot with a higher fence, so the work of this one no longer counts. */
+/** A newer attempt (with a higher fence number) has claimed the slot, so this attempt's work is discarded. */
 export const StaleFence = defineError('StaleFence', 'refused');
 
 export type SlotDecision =

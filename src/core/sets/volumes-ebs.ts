@@ -13,7 +13,7 @@ export const EbsVolume = z.object({
   throughput: z.int().optional(),
   /** ARN of the KMS key. Absent if the volume is not encrypted. */
   key: z.string().optional(),
-  /** Where it was attached. */
+  /** The EC2 instance and device name to which the volume was attached. */
   instance: z.string(),
   device: z.string(),
 });

@@ -3,11 +3,11 @@ import type { Manifest } from './manifest.ts';
 /** A snapshot of a volume that we made for an attempt at a slot. */
 export interface ManagedVolumeSnapshot {
   readonly kind: 'volume';
-  /** Its namespace and name in Kubernetes, or its Region and id on EC2. */
+  /** The snapshot's namespace and name in Kubernetes, or its Region and id on EC2. */
   readonly id: string;
   /** The kubeconfig context. */
   readonly context?: string | undefined;
-  /** Whether a volume can be made from it. */
+  /** Whether a volume can be created from the snapshot. */
   readonly isReady: boolean;
   readonly slot: string;
   readonly fence: number;
@@ -53,7 +53,7 @@ export interface PendingSnapshot {
   readonly content: string;
   /** Resolves once a volume can be created from the snapshot. `reading`: the positions of the volume's database. */
   waitUntilReady(reading?: object, onProgress?: (line: string) => void): Promise<VolumeFile>;
-  /** May be repeated. Rejects if it cannot be deleted. */
+  /** Deletes the snapshot. Idempotent. Rejects if the deletion fails. */
   remove(): Promise<unknown>;
 }
 

@@ -9,7 +9,7 @@ const OTHER_BYTES = 335;
 /** ARN of a cluster or task definition, without the network's name. */
 const ARN_BYTES = 108;
 
-/** By node, where its dump tasks run. Their ARNs are known only after the deployment. */
+/** The subnets and security groups of each node's dump tasks. Has no ARNs: they are known only after deployment. */
 export type TaskPlacements = Readonly<
   Record<string, { readonly subnets: readonly string[]; readonly securityGroups: readonly string[] }>
 >;

@@ -45,7 +45,7 @@ const Fetched = z.strictObject({
   at: z.url({ protocol: /^https?$/ }),
   /** Further protocol-specific settings for the capture code. */
   settings: z.record(z.string(), z.unknown()),
-  /** The secrets that it reads, by ARN. */
+  /** ARNs of the secrets that the capture reads. */
   secrets: z.record(z.string(), z.string().startsWith('arn:')),
   /** The node is in a private network, so it may have a private address, and no TLS. */
   private: z.literal(true).optional(),

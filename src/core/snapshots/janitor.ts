@@ -6,7 +6,7 @@ export interface ManagedSnapshot {
   readonly kind: SnapshotKind;
   /** See `buildSnapshotId`. */
   readonly id: string;
-  /** Its name in RDS, if that is not `id`. See `buildSnapshotName`. */
+  /** The snapshot's name in RDS, if it differs from `id`. See `buildSnapshotName`. */
   readonly name?: string;
   /** The status from RDS, such as `available`. */
   readonly status: string;
@@ -21,7 +21,7 @@ export type SnapshotRemoval = 'removed' | 'gone' | 'busy';
 export interface SnapshotJanitor {
   /** All manual snapshots of a node. Rejects with `SnapshotsUnavailable`: a partial list would look like damage. */
   list(node: string): Promise<readonly ManagedSnapshot[]>;
-  /** May be repeated. Rejects with `SnapshotsUnavailable`. */
+  /** Deletes a snapshot. Idempotent. Rejects with `SnapshotsUnavailable`. */
   remove(snapshot: ManagedSnapshot): Promise<SnapshotRemoval>;
 }
 

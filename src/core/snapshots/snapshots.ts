@@ -78,17 +78,17 @@ export const SnapshotReference = z.strictObject({
   /** Identifier and ARN of the snapshot. */
   id: z.string(),
   arn: z.string(),
-  /** Identifier and ARN of the database that it was taken from. */
+  /** Identifier and ARN of the database that the snapshot was taken from. */
   source: z.string(),
   sourceArn: z.string(),
   engine: z.string(),
   engineVersion: z.string(),
-  /** From RDS. The state is from some time between the start and the end of the capture. */
+  /** Creation time reported by RDS. The data is from some moment between the start and the end of the capture. */
   createdAt: Instant,
   allocatedGibibytes: z.int().min(0),
-  /** ARN of its KMS key; null if it is not encrypted. */
+  /** ARN of the snapshot's KMS key; null if the snapshot is not encrypted. */
   kmsKey: z.string().nullable(),
-  /** The tags from the call that created it. */
+  /** The tags with which the snapshot was created. */
   tags: z.record(z.string(), z.string()),
   settings: SourceSettings,
 });

@@ -10,7 +10,7 @@ import { createFolderTree, type FolderTree } from '../folder-tree.ts';
 
 /** Larger files are streamed: on a slow disk a single copy call would take so long that it seems to hang. */
 const MAX_COPY_BYTES = 256 * 1024 * 1024;
-/** Enough for all members that receive files at the same time. */
+/** Size of the digest cache: enough for the files of all members that receive deliveries at the same time. */
 const MAX_CACHED_VERIFICATIONS = 10_000;
 
 /**
