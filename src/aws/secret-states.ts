@@ -9,7 +9,7 @@ export interface SecretState {
   readonly current?: string;
 }
 
-/** Rejects with `SecretUnusable` if we may not describe it, or with `SecretsUnavailable`. */
+/** Rejects with `SecretUnusable` if we may not describe the secret, or with `SecretsUnavailable`. */
 export async function readSecretState(client: SecretsManagerClient, id: string): Promise<SecretState> {
   const call = () => client.send(new DescribeSecretCommand({ SecretId: id }));
   const found = await callSecrets(id, call, 'ResourceNotFoundException');

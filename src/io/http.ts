@@ -56,7 +56,7 @@ export interface HttpResponse {
   readonly status: number;
   /** Names in lower case. */
   readonly headers: ReadonlyMap<string, string>;
-  /** If it is a secret, the caller must overwrite it after use. */
+  /** If the body holds a secret, the caller must zero it after use. */
   readonly body: Buffer;
 }
 
@@ -228,7 +228,7 @@ async function readBoundedBody(
   }
 }
 
-/** Not `AbortSignal.any` with a timeout signal: if that is garbage-collected, it never fires. */
+/** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
 function createDeadline(reason: ErrorFactory, milliseconds: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(reason()), milliseconds);

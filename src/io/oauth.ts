@@ -174,7 +174,7 @@ function isLoopbackHost(hostname: string): boolean {
 }
 
 /**
- * A token like that from `get-token.py` of Splice's compose deployment: HS256 with the claims `iat`, `aud` and `sub`.
+ * Signs a token as `get-token.py` in Splice's compose deployment does: HS256 with the claims `iat`, `aud` and `sub`.
  */
 function signUnsafeToken(sub: string, aud: string, at: Date): string {
   const encode = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');

@@ -127,7 +127,7 @@ export function assertValidRegistration(target: MemberBucket): void {
   if (fault !== undefined) throw new MemberRefused(fault);
 }
 
-/** An object to write, and the signal that stops it. */
+/** An object to write, and the signal that aborts the write. */
 export interface PutRequest {
   readonly item: Deliverable;
   readonly signal: AbortSignal;

@@ -75,7 +75,7 @@ export function buildSessionPolicy({
               ['s3:GetObject'],
               SHARED_KEYS.map((key) => buildS3Arn(source.bucket, source.prefix + key)),
             ),
-            // Without it, S3 answers 403 for a missing object (HeadObject, S3 API reference).
+            // Without s3:ListBucket, S3 answers 403 for a missing object (HeadObject, S3 API reference).
             allow(['s3:ListBucket'], [buildS3Arn(source.bucket)]),
           ]),
       // The vault may be in another Region than the member's bucket.

@@ -73,7 +73,7 @@ export function translateMemberError(target: MemberBucket, error: unknown): unkn
       cause: error,
     });
   // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
-  // delivery finds out which.
+  // delivery finds out which happened.
   if (isRetryableS3Error(error) || hasErrorName(error, 'NoSuchUpload')) {
     return new MemberUnavailable(`${target.url} is not available: ${detail}`, WAIT_REMEDY, { cause: error });
   }

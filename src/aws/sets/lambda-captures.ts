@@ -28,15 +28,15 @@ export const createLambdaSource = ({ kind, at, take }: LambdaSource, storage: La
   kind,
   at,
   start: async (order) =>
-    JSON.stringify(await take((bytes, { content }) => store(storage, order, bytes, content), order)),
+    JSON.stringify(await take((bytes, { content }) => storeUnderNextFreeKey(storage, order, bytes, content), order)),
 });
 
 /** The tracker for captures that finished in `start`. Their handle is the capture result as JSON. */
 export function createFinishedCaptureTracker(): CaptureTracker {
   const parseCaptured = (handle: string) => Captured.parse(JSON.parse(handle));
-  const bytes = ({ artifacts }: Captured) => artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
+  const sumPlainBytes = ({ artifacts }: Captured) => artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return {
-    poll: async (handle) => ({ ended: true, progress: { bytes: bytes(parseCaptured(handle)) } }),
+    poll: async (handle) => ({ ended: true, progress: { bytes: sumPlainBytes(parseCaptured(handle)) } }),
     finish: async (handle) => parseCaptured(handle),
     // Nothing to verify: these captures write only to the vault.
     attest: async () => {},
@@ -46,7 +46,7 @@ export function createFinishedCaptureTracker(): CaptureTracker {
 /** How many numbered keys to try. Exceeds the number of tries of one step (`lib/sets/backup-workflow.ts`). */
 const MAX_KEY_ATTEMPTS = 9;
 
-async function store(
+async function storeUnderNextFreeKey(
   { vault, encryption }: LambdaStorage,
   { network, node, slot, component, prefix }: CaptureOrder,
   bytes: Uint8Array,

@@ -32,7 +32,7 @@ import { describeSnapshot, type SnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { type RdsDeps, type RdsSource, requireUsableSource, translateSnapshotRefusal } from './source.ts';
 
-/** All that `poll` and `finish` need. The state machine passes it on, so it is small and has no secret. */
+/** The state that `poll` and `finish` need. It passes through the state machine, so it is small and has no secret. */
 const Handle = z.strictObject({
   network: z.string(),
   node: z.string(),
@@ -58,7 +58,7 @@ export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSourc
   start: (order) => startSnapshot(source, order, deps),
 });
 
-/** Requests a snapshot, or finds the one of an earlier call. Resolves to the handle for `createRdsTracker`. */
+/** Requests a snapshot, or finds one that an earlier call made. Resolves to the handle for `createRdsTracker`. */
 export const startSnapshot = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
   JSON.stringify(await ensureSnapshotStarted(source, order, deps));
 

@@ -20,7 +20,7 @@ export interface RdsSourceFacts {
   readonly engineVersion: string;
   readonly encrypted: boolean;
   readonly kmsKey: string | undefined;
-  /** The database that this one replicates from; undefined for a primary. */
+  /** The database that this replica replicates from; undefined for a primary. */
   readonly replicaOf: string | undefined;
   /** The cluster that this instance belongs to, if any. */
   readonly memberOf: string | undefined;
@@ -32,7 +32,7 @@ export interface SnapshotFacts {
   readonly arn: string;
   readonly status: string;
   readonly source: string;
-  /** ARN of the snapshot that this one was copied from. RDS reports it only for cross-account or cross-Region copies. */
+  /** ARN of a copy's source snapshot. RDS reports it only for cross-account or cross-Region copies. */
   readonly copyOf: string | undefined;
   readonly engine: string;
   readonly engineVersion: string;

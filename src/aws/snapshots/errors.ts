@@ -16,7 +16,7 @@ const TRANSIENT_CODES = [
  */
 export const getRdsErrorCode = (error: Error): string => error.name.replace(/Fault$/, '');
 
-/** Calls RDS about `what`, and throws `RdsUnavailable` or `RdsRefused` if that fails. */
+/** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure. `what` names the resource in the message. */
 export async function callRds<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();

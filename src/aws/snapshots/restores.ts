@@ -26,7 +26,7 @@ import {
 import { describeSnapshot, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 
-/** Restores RDS snapshots and points in time. It changes only what it has created, and deletes nothing. */
+/** Restores RDS snapshots and points in time. Modifies only databases that it restored, and deletes nothing. */
 export function createSnapshotCopies(client: RDSClient): SnapshotCopies {
   return {
     snapshot: ({ snapshot: { kind, id } }) => describeSnapshot(client, kind, id),

@@ -72,7 +72,7 @@ export const isSnapshotNotFound = (error: unknown): boolean => getErrorCode(erro
 /** The snapshot cannot be deleted because an AMI uses it. */
 export const isSnapshotInUse = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.InUse';
 
-/** Calls EC2 about `what`. Rejects with one of the errors above. */
+/** Calls EC2, and translates its errors to those of this file. `what` describes the call for error messages. */
 export async function callEc2<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();

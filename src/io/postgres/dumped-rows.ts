@@ -178,8 +178,8 @@ async function* parseCopyRows(
   if (copied !== undefined) throw new DumpDamaged(`it ends within the rows of ${copied.table}`);
 }
 
-const parseTableName = (argv: string, line: string): string =>
-  (JSON.parse(parseTableKey(decodeByteString(line.slice(argv.length)))) as string[])[1] ?? '';
+const parseTableName = (keywordPrefix: string, line: string): string =>
+  (JSON.parse(parseTableKey(decodeByteString(line.slice(keywordPrefix.length)))) as string[])[1] ?? '';
 
 function parseCopyRow(line: string, columns: readonly string[]): FactRow {
   const values = line.split('\t').map(unescapeCopy);

@@ -44,7 +44,7 @@ export async function listToolFolders(
   return (await Promise.all(found)).flat();
 }
 
-/** The first folder, or the given one. Rejects with `NoPostgresTools`. */
+/** Returns the configured folder, or else the first one found. Rejects with `NoPostgresTools`. */
 export async function requireToolFolder(
   programs: readonly string[],
   given: string | undefined,
@@ -70,8 +70,8 @@ export const parseMajorVersion = (version: string): number => Number.parseInt(ex
 async function listSystemToolFolders(): Promise<string[]> {
   const perRoot = SYSTEM.map(async ({ folder, versions }) => {
     const names = (await readdir(folder).catch(() => [])).filter((name) => versions.test(name));
-    const version = (name: string) => Number(versions.exec(name)?.[1]);
-    return names.sort((a, b) => version(b) - version(a)).map((name) => join(folder, name, 'bin'));
+    const parseVersion = (name: string) => Number(versions.exec(name)?.[1]);
+    return names.sort((a, b) => parseVersion(b) - parseVersion(a)).map((name) => join(folder, name, 'bin'));
   });
   return (await Promise.all(perRoot)).flat();
 }

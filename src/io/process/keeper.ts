@@ -1,4 +1,4 @@
-/** How a keeper (the wrapper shell that stops a program when this process exits) signals its program. */
+/** How the watchdog (a wrapper shell that stops a program when this process exits) signals its program. */
 export interface KeeperOptions {
   readonly signal: 'TERM' | 'QUIT';
   /** `group`: the program and all its descendants. */
@@ -26,7 +26,7 @@ kill "$watcher" 2>/dev/null
 [ -z "$folder" ] || rm -rf -- "$folder" 2>/dev/null
 exit "$status"`;
 
-/** Wraps a command line in a keeper: a shell that stops the program when the shell's stdin closes. */
+/** Wraps a command line in a watchdog: a shell that stops the program when the shell's stdin closes. */
 export function wrapInKeeper(argv: readonly string[], { signal, target, deleteAfter = '' }: KeeperOptions): string[] {
   return ['/bin/sh', '-c', KEEPER_SCRIPT, 'sh', signal, target, deleteAfter, ...argv];
 }

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
  * that each does not need its own buffer and pass through the filters. Uses a third of the CPU time of a normal stream.
  */
 interface LargePipe {
-  /** For the child's `stdio`. Close it here once the child has started, or the pipe never ends. */
+  /** File descriptor for the child's `stdio`. Close our copy once the child has started, or the pipe never ends. */
   readonly writeEnd: number;
   closeWriteEnd(): Promise<void>;
   /** The written bytes, for one reader. A chunk is valid until the next one is requested. */

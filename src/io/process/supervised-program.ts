@@ -31,7 +31,7 @@ export function reserveFreePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, reserveFreePort));
 }
 
-/** Closing a connection first leaves the port in TIME_WAIT, so the kernel does not give it to a bind to port 0. */
+/** A closed connection leaves the port in TIME_WAIT, so the kernel does not give the port to a bind to port 0. */
 async function reserveFreePort(): Promise<number> {
   const probe = createServer((socket) => void socket.end()).listen(0, '127.0.0.1');
   await once(probe, 'listening');

@@ -5,7 +5,7 @@ import type { Input } from './parser.ts';
 /** An entry to keep, with optional changes. */
 export interface SelectedEntry {
   readonly entry: TocEntry;
-  /** Replaces its SQL. ASCII only. */
+  /** Replaces the entry's SQL. ASCII only. */
   readonly sql?: string;
   /** SQL to prepend to the entry's own. ASCII only. */
   readonly sqlPrefix?: string;

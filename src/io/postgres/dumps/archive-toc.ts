@@ -35,23 +35,23 @@ export interface Span {
 
 export interface TocEntry {
   readonly id: number;
-  /** Whether it has a block of data. */
+  /** Whether the entry has a block of data. */
   readonly hasData: boolean;
   readonly tag: string;
   /** Such as `TABLE` or `TABLE DATA`. */
   readonly kind: string;
   readonly section: Section;
   readonly schema: string;
-  /** SQL that creates it. */
+  /** SQL that creates the entry's object. */
   readonly sql: string;
-  /** SQL that drops it. */
+  /** SQL that drops the entry's object. */
   readonly drop: string;
   readonly copy: string;
   /** Null if the object has no tablespace; empty for the database's default. */
   readonly tablespace: string | null;
   readonly accessMethod: string | null;
   readonly owner: string;
-  /** Ids of the entries that this one depends on. */
+  /** Ids of the entries that this entry depends on. */
   readonly needs: readonly number[];
   /** The file with the entry's rows, without a compression suffix. Null in the custom format. */
   readonly file: string | null;
@@ -192,7 +192,7 @@ function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: E
   const needs: number[] = [];
   for (let need = text(); need !== null; need = text()) needs.push(Number(need));
   const file = format === 'files' ? text() : null;
-  // Position of its data in a custom archive. Streams are read in order and do not need it.
+  // Offset of the entry's data in a custom archive. Streams are read in order and do not need it.
   if (format === 'custom') skipBytes(fields, 1 + offsetBytes);
   const at = {
     start,

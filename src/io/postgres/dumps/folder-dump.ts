@@ -33,7 +33,7 @@ export async function readFolderDump(
   const head = parseBytes((input) => readHead(input, 'files'), contents);
   const folds = createArchiveFolds(head, queries);
   let bytes = contents.length;
-  const count = (read: number) => {
+  const addBytesRead = (read: number) => {
     bytes += read;
     onRead(read);
   };
@@ -41,12 +41,12 @@ export async function readFolderDump(
     const name = findDataFile(entry, names);
     // Tables that no query needs are read too: only the last line shows that a file is complete.
     const rows = createEntryRowReader(entry, head, folds) ?? createRowSkipper(entry);
-    for await (const chunk of readDecompressedFile(join(folder, name), count)) {
+    for await (const chunk of readDecompressedFile(join(folder, name), addBytesRead)) {
       rows.feed(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length));
     }
     assertRowsComplete(rows, entry);
   };
-  const queue = each(head.entries.filter(hasRows));
+  const queue = toGenerator(head.entries.filter(hasRows));
   const drainQueue = async () => {
     // On a failure this loop closes the shared generator, which stops the other readers too.
     for (const entry of queue) await readRows(entry);
@@ -55,7 +55,7 @@ export async function readFolderDump(
   return buildArchiveReading(head, folds, bytes);
 }
 
-function* each<T>(items: readonly T[]): Generator<T, void> {
+function* toGenerator<T>(items: readonly T[]): Generator<T, void> {
   yield* items;
 }
 

@@ -118,10 +118,10 @@ function* readDatabase(input: Input, queries: readonly FactQuery[], database: st
     yield* readStatement(lines.join('\n'), input, dump);
     lines = [];
   }
-  return reading(dump, getBytesRead(input) - start);
+  return buildSummaryAndFacts(dump, getBytesRead(input) - start);
 }
 
-function reading(dump: DumpState, bytes: number): DumpReading {
+function buildSummaryAndFacts(dump: DumpState, bytes: number): DumpReading {
   const { database, entries, versions } = dump;
   const serverVersion = versions.get('from database') ?? null;
   const dumpVersion = versions.get('by pg_dump') ?? null;

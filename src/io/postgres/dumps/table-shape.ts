@@ -10,7 +10,7 @@ export interface TableShape {
   readonly declared: readonly string[];
   /** Columns with an integer type. */
   readonly integers: ReadonlySet<string>;
-  /** Whether it is partitioned: then its partitions have the rows. */
+  /** Whether the table is partitioned. If so, its partitions hold the rows. */
   readonly partitioned: boolean;
 }
 

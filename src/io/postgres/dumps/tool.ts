@@ -24,23 +24,23 @@ interface DumpTool {
 
 /**
  * Finds the `pg_dump` for a server's version: the one in the source's folder, or else the server's major version, or
- * else the next newer one. With a `via` command, it is the one that runs there. Rejects with `NoPostgresTools`, or with
+ * else the next newer one. With a `via` command, uses that command's `pg_dump`. Rejects with `NoPostgresTools`, or with
  * `ToolOlderThanServer`, because `pg_dump` cannot dump newer servers.
  */
 export async function findDumpTool(
   connection: Connection,
-  queryServerVersion: string,
+  serverVersion: string,
   options: ToolOptions,
 ): Promise<DumpTool> {
-  const server = parseMajorVersion(queryServerVersion);
+  const server = parseMajorVersion(serverVersion);
   if (connection.via.length > 0) {
     const version = await queryVersionViaCommand('pg_dump', connection, options);
     if (parseMajorVersion(version) < server)
-      throw createToolTooOldError(version, queryServerVersion, `\`${connection.via.join(' ')}\``);
+      throw createToolTooOldError(version, serverVersion, `\`${connection.via.join(' ')}\``);
     return { version, connection };
   }
   const found = await listToolFolders(['pg_dump'], connection.tools, options.environment);
-  const { version, folder } = selectDumpTools(found, connection.tools, queryServerVersion);
+  const { version, folder } = selectDumpTools(found, connection.tools, serverVersion);
   return { version, connection: { ...connection, tools: folder } };
 }
 
@@ -64,18 +64,21 @@ export async function queryServerVersion(connection: Connection, options: ToolOp
   }
 }
 
-/** Selects the oldest tools that can dump the server, only in `given` if that is set. Throws like `findDumpTool`. */
+/**
+ * Selects the oldest tools that can dump the server. If a folder is configured, it is the only candidate. Throws like
+ * `findDumpTool`.
+ */
 export function selectDumpTools(
   found: readonly ToolFolder[],
   given: string | undefined,
-  queryServerVersion: string,
+  serverVersion: string,
 ): ToolFolder {
-  const server = parseMajorVersion(queryServerVersion);
+  const server = parseMajorVersion(serverVersion);
   const candidates = given === undefined ? found : found.filter(({ folder }) => folder === given);
   const [best] = candidates.filter(({ major }) => major >= server).toSorted((a, b) => a.major - b.major);
   if (best !== undefined) return best;
   const [newest] = candidates.toSorted((a, b) => b.major - a.major);
-  if (newest !== undefined) throw createToolTooOldError(newest.version, queryServerVersion, newest.folder);
+  if (newest !== undefined) throw createToolTooOldError(newest.version, serverVersion, newest.folder);
   throw new NoPostgresTools(
     `there is no pg_dump ${given === undefined ? 'on this machine' : `in ${given}`}`,
     formatInstallRemedy(server),

@@ -20,9 +20,9 @@ export function listPreflightItems(
   facts: ServerFacts | undefined,
   database: string,
 ): PreflightItem[] {
-  const lines = (note: string) => (notes[note] ?? '').split('\n').filter((line) => line !== '');
+  const getNoteLines = (note: string) => (notes[note] ?? '').split('\n').filter((line) => line !== '');
   const isAbsent = (role: string) => facts?.roles.has(role) !== true;
-  const roles = lines('roles').flatMap((make) => {
+  const roles = getNoteLines('roles').flatMap((make) => {
     const made = parseCreatedRole(make);
     const absent = (made === undefined ? parseAffectedRoles(make) : [made]).find(isAbsent);
     if (absent === undefined) return [];
@@ -31,7 +31,7 @@ export function listPreflightItems(
     return [{ what, why: `${why}${formatPasswordHint(make)}`, make }];
   });
   const why = `only a superuser may make it${facts === undefined ? '' : `, and ${facts.user} is not one`}`;
-  const superuser = facts?.superuser === true ? [] : lines('superuser');
+  const superuser = facts?.superuser === true ? [] : getNoteLines('superuser');
   const form =
     facts === undefined
       ? []

@@ -6,9 +6,9 @@ import { type Session } from '../sessions/session-port.ts';
 export interface DatabaseClient {
   /** For display: program, user, address, start time, and whether it writes. */
   readonly text: string;
-  /** False only if its user may change no table, or if it is our own software. */
+  /** False only if the client's user may change no table, or if the client is ledgerhold itself. */
   readonly mayWrite: boolean;
-  /** Whether it is one of ledgerhold's own connections, which may be about to close. */
+  /** Whether the client is one of ledgerhold's own connections, which may be about to close. */
   readonly ours: boolean;
 }
 

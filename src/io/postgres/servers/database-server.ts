@@ -94,7 +94,7 @@ export interface DatabaseServer {
 /** Connects to the server with the source's user, but to another database: the source's may not exist. */
 export async function openDatabaseServer(source: PostgresSource, options: ToolOptions): Promise<DatabaseServer> {
   const open = () => openMaintenanceSession(parseConnection(source), options);
-  const inside = (database: string) => () => openSession({ ...parseConnection(source), database }, options);
+  const createConnector = (database: string) => () => openSession({ ...parseConnection(source), database }, options);
   const session = await open();
   return {
     listDatabases: () => listDatabases(session),
@@ -108,8 +108,8 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
     copyProperties: (from, to) => copyDatabaseProperties(session, from, to, open),
     listLostSettings: (from, to) => listLostSettings(session, from, to),
     comment: (name, text) => session.run(buildCommentSql(name, text)),
-    listClients: (name) => listDatabaseClients(session, name, inside(name)),
-    countChangedRows: (name) => countChangedRows(inside(name)),
+    listClients: (name) => listDatabaseClients(session, name, createConnector(name)),
+    countChangedRows: (name) => countChangedRows(createConnector(name)),
     rename: (renamings) => renameDatabases(session, renamings),
     tryLock: async (name) => {
       const rows = await session.queryRows(
@@ -210,7 +210,7 @@ async function createDatabase(
 const NO_SUCH_LOCALE = /^(?:42809|22023)$/;
 
 /**
- * The owner of a restored database: the dumped one's, unless that role is missing, or is a superuser and the existing
+ * The owner of a restored database: the dumped owner, unless that role is missing, or is a superuser and the existing
  * database has another owner.
  */
 function chooseDatabaseOwner(

@@ -35,9 +35,9 @@ export interface ThrowawayOptions {
   readonly dir?: string;
   /** Folder with `initdb` and `postgres`. Default: the first one found. */
   readonly tools?: string;
-  /** Only this major version. `tools` is then only one of the folders to search. */
+  /** The required major version. If set, `tools` is only one of the folders to search. */
   readonly major?: number;
-  /** Environment for finding programs. Default: that of this process. */
+  /** Environment for finding programs. Default: `process.env`. */
   readonly environment?: NodeJS.ProcessEnv;
   /** More server settings, such as `{ ssl: 'on' }`. */
   readonly settings?: Readonly<Record<string, string>>;

@@ -85,7 +85,7 @@ async function queryTable(session: Session, query: FactQuery, table: FoundTable)
   return buildRowsAnswer(table.schema, queriedColumns, await session.queryRows(buildFactSql(query, table)));
 }
 
-/** One row more than allowed, so that too many rows can be recognised. */
+/** Fetches one row more than `FACT_ROWS_LIMIT`, so that exceeding the limit can be detected. */
 const LIMIT = `LIMIT ${FACT_ROWS_LIMIT + 1}`;
 
 function buildFactSql({ columns, max }: FactQuery, table: FoundTable): string {
