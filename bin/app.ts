@@ -9,7 +9,7 @@ import { LedgerholdError } from '../src/core/errors.ts';
 
 const app = new App();
 
-/** `-c config=FILE`; else the folder's own, and in a fresh checkout the example. */
+/** The config file: `-c config=FILE`, else `ledgerhold.yaml` in the working directory, else the example. */
 const file: string =
   app.node.tryGetContext('config') ??
   ['ledgerhold.yaml', 'examples/splice-validator/ledgerhold.yaml'].find((each) => existsSync(each));

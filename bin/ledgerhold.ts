@@ -13,7 +13,7 @@ const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', 
   readonly engines: { readonly node: string };
 };
 
-/** Calls `end` on the first termination signal. A second signal exits at once, without cleaning up. */
+/** Calls `onTerminate` on the first termination signal. A second signal exits at once, without cleaning up. */
 function onSignal(end: (signal: TerminationSignal) => void): () => void {
   let isEnding = false;
   const removers = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
@@ -30,7 +30,7 @@ function onSignal(end: (signal: TerminationSignal) => void): () => void {
   };
 }
 
-/** Checked first, because an old Node would fail later with an unhelpful error. */
+/** The Node.js version is checked first, because an old one would fail later with an unhelpful error. */
 function isNodeTooOld(required: string): boolean {
   const [major = 0, minor = 0] = required.replace(/^>=/, '').split('.').map(Number);
   const [ownMajor = 0, ownMinor = 0] = process.versions.node.split('.').map(Number);

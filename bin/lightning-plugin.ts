@@ -4,7 +4,7 @@ const { engines } = JSON.parse(readFileSync(new URL('../package.json', import.me
   readonly engines: { readonly node: string };
 };
 
-// The `node` of lightningd's PATH runs this file, and it need not be the one that runs `ledgerhold`.
+// This file runs with the `node` on lightningd's PATH, which may differ from the `node` that runs `ledgerhold`.
 if (process.versions.node.localeCompare(engines.node.replace('>=', ''), 'en', { numeric: true }) < 0) {
   process.stderr.write(
     `the Ledgerhold plugin needs Node.js ${engines.node}, and ${process.execPath} is ${process.versions.node}\n`,

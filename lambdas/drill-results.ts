@@ -9,7 +9,7 @@ export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'te
 /** These errors are rethrown, so that the state machine retries the step. */
 const TRANSIENT_ERRORS = [KmsUnavailable, RdsUnavailable, VaultUnavailable];
 
-/** Maps an error to `failed` if the set is bad, or `unknown` if it could not be checked. Rethrows transient errors. */
+/** Maps an error to `failed` if the set is bad, or `unknown` if the set was not checked. Rethrows transient errors. */
 export function toFailedStepResult(error: unknown): DrillStepResult {
   if (!(error instanceof LedgerholdError) || TRANSIENT_ERRORS.some((each) => error instanceof each)) throw error;
   const outcome = error.kind === 'violation' ? 'failed' : 'unknown';

@@ -44,8 +44,8 @@ export async function run(
 }
 
 /**
- * Whether new work has appeared for the member. No other execution starts for a member while this one runs, so this
- * one must check again before it ends.
+ * Whether new work has appeared for the member. No other execution starts for a member while the current execution
+ * runs, so it must check again before it ends.
  */
 async function needsDelivery({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
   const member = (await readMember(vault, id))?.value;

@@ -49,7 +49,7 @@ export function extractCopyReadings(
     .map((part) => findDatabase(part, protocol, databases));
 }
 
-/** Finds the component's database in the restored snapshot. The ledger's reader rejects others, such as empty ones. */
+/** Finds the component's database in the restored snapshot. The ledger's reader rejects unrelated or empty ones. */
 function findDatabase(
   { component, role }: Pick<ComponentReading, 'component' | 'role'>,
   { positions }: Protocol,

@@ -7,7 +7,7 @@ import { openSession, quoteLiteral } from '../../src/io/postgres/sessions/sessio
 import { type Session } from '../../src/io/postgres/sessions/session-port.ts';
 import type { drillRead } from './contract.ts';
 
-/** Exists on every PostgreSQL server. */
+/** This database exists on every PostgreSQL server. */
 const MAINTENANCE_DATABASE = 'postgres';
 
 export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {

@@ -29,6 +29,6 @@ export async function run(
   const key = getReceiptKey(ticket, component, 'end');
   const { won, sha256: end } = await putDocument(ports.vault, key, receipt);
   if (won) return { component, end };
-  // An earlier call whose response was lost wrote the receipt. Use that one, although its timestamps may differ.
+  // An earlier call whose response was lost wrote the receipt. Use the stored receipt; its timestamps may differ.
   return { component, end: (await readDocument(ports.vault, key, EndReceipt))?.sha256 ?? end };
 }

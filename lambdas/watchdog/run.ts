@@ -30,14 +30,14 @@ export async function run(
   const { vault, clock, gauges, publicKeyPem, snapshotQuotaUsed } = ports;
   const measurer = createMeasurer(ports);
   const getInventory = memoizeAsync(() => (snapshots ? ports.fetchSnapshotInventory(network) : EMPTY_INVENTORY));
-  const trust = memoizeAsync(async () => loadTrustedKeys(vault, [await publicKeyPem()]));
+  const getTrustedKeys = memoizeAsync(async () => loadTrustedKeys(vault, [await publicKeyPem()]));
   const limit = pLimit(NODE_CONCURRENCY);
   const watch = async (watched: WatchedNode) => {
     const isSnapshotAvailable = async (id: string) => (await getInventory()).available.has(id);
     const createWatchContext = async (): Promise<WatchContext> => ({
       network,
       now: clock.now(),
-      trust: await trust(),
+      trust: await getTrustedKeys(),
       isSnapshotAvailable,
     });
     // Query RDS even if the vault is unreadable.

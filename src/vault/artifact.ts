@@ -57,13 +57,13 @@ export async function storeArtifact(
 ): Promise<Artifact> {
   const { content, compress, encryption, bytesPerSecond, signal } = options;
   let size = 0;
-  const count = (bytes: Uint8Array) => {
+  const countSourceBytes = (bytes: Uint8Array) => {
     size += bytes.length;
     options.onBytes?.(size);
   };
   const captured = tapStream(
     bytesPerSecond === undefined ? source : throttleStream(source, bytesPerSecond, signal),
-    count,
+    countSourceBytes,
   );
   const compressed = compress === 'none' ? captured : freeChunksAfterUse(createCompressor(compress)(captured));
   const encrypted = encryption.filter(options.context)(compressed);
@@ -100,11 +100,11 @@ export function openArtifact(vault: Vault, artifact: Artifact, decrypt?: ByteFil
   const hash = plain.sha256 === undefined ? undefined : createHash('sha256');
   let size = 0;
   const opened = filters.reduce<AsyncIterable<Uint8Array>>((bytes, filter) => filter(bytes), stored);
-  const count = (bytes: Uint8Array) => {
+  const hashAndCountBytes = (bytes: Uint8Array) => {
     hash?.update(bytes);
     size += bytes.length;
   };
-  return tapStream(opened, count, () => {
+  return tapStream(opened, hashAndCountBytes, () => {
     if (size !== plain.size) throw new ArtifactDamaged(key, `it holds ${size} bytes, not ${plain.size}`);
     if (hash?.digest('hex') !== plain.sha256)
       throw new ArtifactDamaged(key, 'the SHA-256 of what it holds is different');
@@ -133,11 +133,11 @@ export async function readChunkList(
 function verifyStream(source: AsyncIterable<Uint8Array>, { key, size, sha256 }: Artifact): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256');
   let read = 0;
-  const count = (bytes: Uint8Array) => {
+  const hashAndCountBytes = (bytes: Uint8Array) => {
     hash.update(bytes);
     read += bytes.length;
   };
-  return tapStream(source, count, () => {
+  return tapStream(source, hashAndCountBytes, () => {
     if (read !== size) throw new ArtifactDamaged(key, `it has ${read} bytes, not ${size}`);
     if (hash.digest('hex') !== sha256) throw new ArtifactDamaged(key, 'its SHA-256 is different');
   });

@@ -80,7 +80,7 @@ async function feedTransform(transform: Transform, source: AsyncIterable<Uint8Ar
   const buffers: Buffer[] = [];
   const getBuffer = (index: number) => (buffers[index % 3] ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
   const waiting = new Set<() => void>();
-  // A destroyed transform does not call back, so release everybody who waits.
+  // A destroyed transform does not call its write callbacks, so resolve all pending writes.
   transform.once('close', () => waiting.forEach((resolve) => resolve()));
   // Free the buffers only on success: after an error, the thread may still be reading one.
   transform.once('finish', () => buffers.forEach(freeChunk));

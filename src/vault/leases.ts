@@ -162,7 +162,7 @@ function computeLeaseChecksum({ check: _, ...lease }: Omit<Lease, 'check'> & { c
   return sha256(toCanonicalBytes(lease));
 }
 
-/** Writes `term` as the version after `latest`. */
+/** Writes `fields` as the lease version after `latest`. */
 function putLease(
   vault: Vault,
   slotRef: { readonly node: string; readonly slot: string },

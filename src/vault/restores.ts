@@ -79,7 +79,7 @@ export async function readRestoreEntries(
   return entries;
 }
 
-/** Users who have approved this very plan, with a good signature of a trusted key, and whose approval has not ended. */
+/** Users with an unexpired approval of this exact plan that is validly signed by a trusted key. */
 export async function listApprovers(vault: Vault, plan: RestorePlan, trust: Trust, now: Date): Promise<string[]> {
   const digest = computePlanDigest(plan);
   const users = new Set<string>();

@@ -21,7 +21,7 @@ import { checkTrustedSignature, type Trust } from './trust.ts';
 export interface LogEntry {
   readonly seq: number;
   readonly manifest: StoredManifest | undefined;
-  /** Absent if its signature or citation is wrong. Without a public key it is as uncertain as the manifest. */
+  /** Absent if the tombstone's signature or manifest digest is wrong. Unverified if no public key was given. */
   readonly tombstone: Document<Tombstone> | undefined;
   readonly findings: readonly Finding[];
 }
@@ -72,7 +72,7 @@ export async function verifyManifestLog(
   return { entries, findings };
 }
 
-/** Reports a manifest with the number 0, because numbering starts at 1. `zero` is the key it would have. */
+/** Reports a manifest with the number 0, because numbering starts at 1. `zeroKey` is that manifest's key. */
 export const verifyNumberingStart = (seqs: readonly number[], zero: string): Finding[] =>
   seqs[0] === 0
     ? [createViolation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)]
@@ -93,7 +93,7 @@ export interface VerifyContext {
   readonly slots: Map<string, number>;
 }
 
-/** Verifies one manifest. `before` is the one that it must cite, if that could be read. */
+/** Verifies one manifest. `before` is the previous manifest, if readable. */
 export async function verifyLogEntry(
   context: VerifyContext,
   seq: number,

@@ -14,8 +14,8 @@ export interface ChainSet {
 }
 
 /**
- * Resolves `NODE/NUMBER`, a number, a slot or `latest`. Undefined if no chain is meant: without a node's name that is
- * the case in every vault that also has sets. Rejects with `NoSuchSet`.
+ * Resolves `NODE/NUMBER`, a number, a slot or `latest`. Undefined if the selector refers to no chain. In a vault that
+ * also has sets, a chain must be selected by its node name. Rejects with `NoSuchSet`.
  */
 export async function findChainSet(vault: Vault, wanted: string, named?: string): Promise<ChainSet | undefined> {
   const slash = wanted.indexOf('/');

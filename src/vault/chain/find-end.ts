@@ -88,7 +88,7 @@ const VALIDATORS_BEHIND_REMEDY =
   'Do not wait: validators that go on from an older block replace blocks that are backed up. Stop those that lack the ' +
   'history’s last block and are not fetching it from a peer, then follow docs/runbooks/blocks-replaced.md.';
 
-/** If even the first block differs, this is another chain and not a reorganisation. */
+/** If even the first block differs, the monitor is on another chain; this is not a reorganisation. */
 async function assertSameGenesis([first]: readonly HistoryEntry[], { monitor }: ChainSource, signal?: AbortSignal) {
   const start = first?.record.value.start;
   if (start === undefined) return;

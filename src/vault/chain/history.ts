@@ -13,7 +13,7 @@ export const HISTORY: ManifestLog<ChainManifest> = {
 
 export interface HistoryEntry {
   readonly record: Document<ChainRecord>;
-  /** Number of the manifest that added it. */
+  /** Number of the manifest that added the record. */
   readonly seq: number;
   /** False if a later manifest says that a reorganisation removed these blocks. */
   readonly canonical: boolean;

@@ -92,7 +92,7 @@ export async function assertCopiesMatch(
   else if (ours !== (await hashObject(to, key))) throw new CopiesDiffer(key, from, to);
 }
 
-/** Copies a document after its signature, which must match its bytes. Throws `CopiesDiffer`. */
+/** Copies a document's signature, then the document. A missing signature is damage. Throws `CopiesDiffer`. */
 export async function copyDocument(context: CopyContext, { key, bytes, sha256 }: Document<unknown>): Promise<void> {
   const { from, to, damaged, onObject } = context;
   const signatureAt = getSignatureKey(key, sha256);

@@ -155,7 +155,7 @@ async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberDeliveryS
   }
 }
 
-/** The member's newest version, if it is of the same registration. */
+/** Returns the member's newest version, or `member` unchanged if the member has registered again since. */
 async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Member> {
   const now = (await readMember(vault, member.member))?.value;
   return now?.since === member.since ? now : member;

@@ -26,9 +26,9 @@ import { isChainKey } from '../uncited.ts';
 export interface DeliveryUnit {
   readonly node: string;
   readonly cursor: Cursor;
-  /** SHA-256 of the manifest before it. */
+  /** SHA-256 of the previous manifest. */
   readonly previous: Sha256 | null;
-  /** Fingerprint of the key that verifies it. */
+  /** Fingerprint of the key that verifies the manifest. */
   readonly signer: Sha256;
   readonly items: readonly Deliverable[];
 }
@@ -45,8 +45,8 @@ const MAX_READ_AHEAD = 8;
 
 /**
  * Yields a chain's units after the manifest `after` (undefined: from the first), oldest first. Rejects with an error
- * for which `isDamage` is true, before the damaged unit: nothing after it may be delivered. Reads ahead only as many
- * units as it has found so far, because most deliveries need one.
+ * for which `isDamageError` is true, before the damaged unit: nothing after it may be delivered. Reads ahead only as
+ * many units as it has found so far, because most deliveries need one.
  */
 export async function* readDeliveryUnits(
   vault: Vault,
@@ -103,10 +103,10 @@ export async function assertManifestUnchanged(
 /** Whether the history ends before this number. Rejects with `HistoryDamaged` if only this manifest is missing. */
 async function isEndOfHistory(vault: Vault, node: string, seq: number): Promise<boolean> {
   const key = HISTORY.getKey(node, seq);
-  // Lists from this number on, and not after it: it may have been sealed after we asked for it.
+  // The listing includes manifest `seq`, which may have been sealed after we tried to read it.
   for await (const existing of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
     if (parseKeyNumber(existing.key) === undefined) continue;
-    // This one may have been sealed meanwhile, together with a later one.
+    // Manifest `seq` may have been sealed meanwhile, together with a later manifest.
     if ((await vault.stat(key)) !== undefined) return false;
     throw createDamagedError(key);
   }

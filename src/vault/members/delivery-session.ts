@@ -177,7 +177,7 @@ export class MemberDeliverySession {
    */
   async put(item: Deliverable): Promise<Stored | undefined> {
     if (!this.isActive || !this.isMissing(item)) return undefined;
-    await this.#pollRegistry();
+    await this.#stopIfRegistrationChanged();
     const { key, size, sha256, kind, manifest } = item;
     const [folder, node = ''] = key.split('/');
     if (!this.isActive || (folder === 'chain' && !this.isSubscribed(node))) return undefined;
@@ -238,7 +238,7 @@ export class MemberDeliverySession {
     this.closed = this.closed.then(seal).catch((error: unknown) => this.stop(error));
   }
 
-  async #pollRegistry(): Promise<void> {
+  async #stopIfRegistrationChanged(): Promise<void> {
     const { vault, clock } = this.#ports;
     if (clock.now().getTime() < this.#registryPolledAt + REGISTRY_POLL_MS) return;
     this.#registryPolledAt = clock.now().getTime();

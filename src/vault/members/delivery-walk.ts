@@ -172,7 +172,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
   const failures: unknown[] = [];
   const finishOldestUnit = async (): Promise<void> => {
     const first = inFlight.shift();
-    // `MemberDeliverySession.closeUnit` does not seal a unit after one that failed.
+    // The session does not seal a unit after one that failed.
     if (first !== undefined) await closeUnit(context, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
@@ -185,7 +185,7 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
       if (!trusted.has(unit.signer)) await sendTrustItems(context);
       trusted.add(unit.signer);
       const sent = sendUnit(context, unit, limit);
-      // `closeFirst` handles a rejection later.
+      // `finishOldestUnit` handles a rejection later.
       sent.catch(() => {});
       inFlight.push({ unit, sent });
       if (inFlight.length >= concurrency) await finishOldestUnit();
@@ -206,7 +206,7 @@ async function closeUnit(
 ): Promise<void> {
   const isComplete = await sent;
   signal.throwIfAborted();
-  // The unit before may still be closing.
+  // The previous unit's manifest may still be uploading.
   await share.closed;
   if (isComplete && share.isActive) share.closeUnit(unit);
 }

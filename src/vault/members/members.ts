@@ -61,7 +61,7 @@ export async function readMemberVersions(vault: Vault, id: string): Promise<Docu
   return versions;
 }
 
-/** Checks a version against its key and against the version before it. This finds moved and edited ones. */
+/** Checks a version against its key and the previous version, which detects moved and edited versions. */
 async function readVersion(vault: Vault, id: string, key: string): Promise<Document<Member>> {
   const found = await readDocument(vault, key, Member);
   const remedy =

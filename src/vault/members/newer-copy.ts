@@ -9,8 +9,8 @@ import { getChainManifestKey, getPublicKeyKey, getSignatureKey } from '../layout
 import type { MemberDeliverySession } from './delivery-session.ts';
 
 /**
- * Checks whether a member has signed manifests of a chain that the vault is missing. Each manifest cites the previous
- * one, so the member's newest one decides. If that one is not validly signed, a third party wrote it: undefined.
+ * Checks whether a member has signed manifests of a chain that the vault is missing. Manifests are linked, so checking
+ * the member's newest is enough. Undefined if that manifest is not validly signed, because a third party wrote it.
  */
 export async function findNewerCopy(
   vault: Vault,
@@ -20,7 +20,7 @@ export async function findNewerCopy(
   const newest = await readNewestManifest(share, node);
   if (newest === undefined) return undefined;
   const { key, bytes } = newest;
-  // Read our manifest after the member's, because a concurrent delivery may have stored that one just now.
+  // Read our manifest after the member's, because a concurrent delivery may have just stored the member's copy.
   const ours = await vault.get(key);
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
   const signer = parseSigner(key, bytes);

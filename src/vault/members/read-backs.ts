@@ -10,9 +10,9 @@ import type { ReceiptPorts } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, requireSignedDocument } from './documents.ts';
 
 export interface ReadBacks {
-  /** The newest proof for any destination. The next one cites it. */
+  /** The newest read-back record for any destination. The next record cites it. */
   readonly head: Pick<Document<ReadBack>, 'value' | 'sha256'> | undefined;
-  /** The newest proof for the current destination. */
+  /** The newest read-back record for the current destination. */
   readonly newest: ReadBack | undefined;
 }
 
@@ -24,7 +24,7 @@ export async function loadReadBacks(vault: Vault, { member, since }: Member): Pr
   return { head, newest: head.value.since === since ? head.value : undefined };
 }
 
-/** The result of one reading. */
+/** The result of one read-back. */
 export type ReadBackResult = Pick<
   ReadBack,
   'destination' | 'at' | 'day' | 'receipts' | 'whole' | 'after' | 'objects' | 'bytes' | 'unread' | 'fault'
@@ -33,7 +33,7 @@ export type ReadBackResult = Pick<
   readonly newlyProven: number;
 };
 
-/** Writes a proof. Resolves to undefined if another reading wrote the same number first. */
+/** Writes a read-back record. Resolves to undefined if another read-back wrote the same number first. */
 export async function appendReadBack(
   { vault, signer }: ReceiptPorts,
   member: Member,

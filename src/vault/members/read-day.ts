@@ -53,7 +53,7 @@ export interface Reading {
   readonly shouldRecord: boolean;
 }
 
-/** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `largest` bytes. */
+/** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `maxObjectBytes` bytes. */
 export async function readBackDay(
   ports: ReadDayPorts,
   of: ReadBackJob,
@@ -114,7 +114,7 @@ function countObject(
   read.newlyProven += unproven;
 }
 
-/** Returns the leading objects that fit into `budget` bytes. Those over `largest` are skipped later, so are free. */
+/** Returns the leading objects that fit into `budget` bytes. Objects over `maxObjectBytes` count as 0 bytes. */
 function selectWithinBudget(due: readonly DueObject[], budget: number, maxObjectBytes: number): readonly DueObject[] {
   let sum = 0;
   const full = due.findIndex(({ size }) => size <= maxObjectBytes && (sum += size) > budget);

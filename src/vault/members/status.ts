@@ -27,7 +27,7 @@ interface ChainLag {
   readonly blocks: number;
   /** Manifests that the member lacks. */
   readonly manifests: number;
-  /** When the oldest of them was sealed; null if none is missing. */
+  /** When the oldest missing manifest was sealed; null if none is missing. */
   readonly behindSince: string | null;
 }
 
@@ -41,7 +41,7 @@ export interface MemberStatus {
   readonly progress: number | null;
   /** Seconds until the member has everything, at its latest speed. Null if unknown or nothing is missing. */
   readonly estimateSeconds: number | null;
-  /** The newest proof from reading back; null if the member does not allow it or there is none yet. */
+  /** The newest read-back record; null if the member does not allow it or there is none yet. */
   readonly readBack: ReadBack | null;
 }
 

@@ -74,7 +74,7 @@ async function findNextSeq<T extends MemberDocument>(
 ): Promise<number> {
   for await (const { key } of vault.list(getPrefix(member), getKey(member, seq - 1))) {
     const found = parseKeyNumber(key);
-    // A number with more digits sorts before this one.
+    // A number with more digits sorts before `seq`.
     if (found !== undefined && found >= seq) return found;
   }
   return seq;

@@ -139,7 +139,7 @@ interface Swept {
   readonly snapshots: readonly string[];
 }
 
-/** Deletes the artifacts and snapshots of such attempts. All receipts stay. */
+/** Deletes the artifacts and snapshots of the unsealed attempts marked `sweep`. All receipts stay. */
 export async function sweepLeftovers(
   found: readonly Leftover<FoundRun>[],
   ports: Pick<ExpirePorts, 'janitor' | 'snapshots' | 'volumes'>,

@@ -56,7 +56,7 @@ interface RetentionRequest {
 
 /** A set that has not expired. */
 export interface LiveSet extends RetainableSet, Expiring {
-  /** Size of its artifacts when it was sealed. */
+  /** Size of the set's artifacts when the set was sealed. */
   readonly bytes: number;
 }
 

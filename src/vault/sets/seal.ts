@@ -26,10 +26,10 @@ import { readManifestsNewestFirst } from './newest.ts';
 /** The captures started further apart than the config allows. */
 export const StaleSet = defineError('StaleSet', 'violation');
 
-/** A node has another identity than in its newest set. */
+/** A node's identity differs from the identity in its newest set. */
 export const IdentityChanged = defineError('IdentityChanged', 'refused');
 
-/** A node has lost what its newest set has. */
+/** A node has less data than its newest set. */
 export const SetShrunk = defineError(
   'SetShrunk',
   'refused',

@@ -19,10 +19,10 @@ import { type SetVerification, verifySet } from './verify-set.ts';
 /** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface SetStatus {
   readonly seq: number;
-  /** Undefined if its manifest cannot be read. */
+  /** Undefined if the set's manifest cannot be read. */
   readonly sealedAt: Date | undefined;
   readonly findings: readonly Finding[];
-  /** Whether retention has removed its artifacts. */
+  /** Whether retention has removed the set's artifacts. */
   readonly expired: boolean;
   /** End receipts, by component. */
   readonly receipts: ReadonlyMap<string, EndReceipt>;

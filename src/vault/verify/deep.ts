@@ -130,7 +130,7 @@ async function readArtifactPositions(
     findings.push(createViolation('DATABASE_REFUSED', key, reading.reason));
   } catch (error) {
     if (error instanceof DumpDamaged) findings.push(createViolation('DUMP_DAMAGED', key, error.message));
-    // From the artifact, or from what decrypts it.
+    // The violation comes from reading the artifact or from decrypting it.
     else if (error instanceof LedgerholdError && error.kind === 'violation') {
       findings.push(createViolation('BYTES_CHANGED', key, error.message));
     } else if (error instanceof UnsupportedDump) {

@@ -22,8 +22,8 @@ export interface Listing {
 }
 
 /**
- * Lists the documents of a vault. The vault may grow meanwhile, so whatever cites others is listed before them: what a
- * listed document cites is listed too.
+ * Lists the documents of a vault. The vault may grow meanwhile, so citing documents are listed before cited ones. This
+ * ensures that everything a listed document cites is in the listing too.
  */
 export async function listDocuments(vault: Vault): Promise<Listing> {
   const objects: StoredObject[] = [];

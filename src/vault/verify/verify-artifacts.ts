@@ -35,7 +35,7 @@ export function verifyComponentReceipts({ artifacts, receipts }: SetVerification
   return findings;
 }
 
-/** Components that were captured at one moment may have the snapshot of another one, which then cites it too. */
+/** Components captured at the same moment may share one component's snapshot. That owner must cite it too. */
 const isSharedSnapshot = (artifact: Artifact, other: SetVerification['artifacts'][number]): boolean =>
   isSnapshot(artifact) &&
   other.artifact.key === artifact.key &&
@@ -48,7 +48,7 @@ const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || en
 const openOuterEncodings = (vault: Vault, artifact: Artifact, outer: readonly Encoding[]): AsyncIterable<Uint8Array> =>
   openArtifact(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drainStream);
 
-// oxlint-disable-next-line require-yield -- nothing of it can be read
+// oxlint-disable-next-line require-yield -- the encrypted bytes are discarded
 async function* drainStream(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const _ of source);
 }

@@ -127,7 +127,7 @@ async function verifySealedLease(
 ): Promise<Finding[]> {
   const [, node = '', slot = ''] = key.split('/');
   if (sealed.has(`${node}/${slot}`)) return [];
-  // It may have been sealed since the manifests were read. Damage there was reported with the manifests.
+  // The slot may have been sealed since the manifests were read. Damaged manifests were already reported.
   const damage: Finding[] = [];
   const manifest = await readOrAddFinding(damage, key, () => findManifestInAnyLog(vault, { node, slot }, head));
   if (manifest !== undefined || damage.length > 0) return [];

@@ -70,7 +70,7 @@ export interface SetReport {
   readonly slot: string | undefined;
   readonly sealedAt: string | undefined;
   readonly status: Status;
-  /** Retention has removed its artifacts. Its documents are still verified. */
+  /** Retention has removed the set's artifacts. Its documents are still verified. */
   readonly expired: boolean;
   readonly comparisons: readonly Comparison[];
   readonly findings: readonly Finding[];
