@@ -46,11 +46,11 @@ export interface Fetched {
   readonly source: { readonly kind: string; readonly at: string };
   /** Describes the call that a run makes, for the `plan` command. */
   readonly call: string;
-  /** How a Lambda captures it; `elsewhere` if it cannot. */
+  /** How a Lambda captures the component; `elsewhere` if a Lambda cannot. */
   readonly onAws: CaptureSource;
   /** The service that is stopped while the component is captured. */
   readonly halts?: StoppableService;
-  /** The volume of which its captures take snapshots. Retention deletes them with their sets. */
+  /** The volume that the component's captures snapshot. Retention deletes each snapshot with its set. */
   readonly volume?: Volume;
   capture(ports: LocalFetchPorts): Promise<Captured>;
   /** Read-only check before a restore. Rejects if the node must not receive these bytes; resolves to warning lines. */

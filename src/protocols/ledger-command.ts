@@ -10,9 +10,9 @@ export interface LedgerCommand<Node, Ports extends LedgerCommandPorts = LedgerCo
   readonly name: string;
   /** One line for `--help`. */
   readonly summary: string;
-  /** The schema of the `data` in its result. */
+  /** The schema of `data` in the command's result. */
   readonly schema: z.ZodType;
-  /** In addition to `--node`. */
+  /** The command's options, in addition to `--node`. */
   readonly options?: readonly LedgerCommandOption[];
   run(node: Node, ports: Ports): Promise<LedgerCommandResult>;
   /** Returns reasons, from earlier runs of this command, not to restore the set. One sentence each. */
@@ -23,13 +23,13 @@ export interface LedgerCommand<Node, Ports extends LedgerCommandPorts = LedgerCo
 }
 
 export interface LedgerCommandOption {
-  /** As `--help` shows them, such as `--to <file>`. */
+  /** The option's flags as `--help` shows them, such as `--to <file>`. */
   readonly flags: string;
   readonly about: string;
   readonly isRequired?: boolean;
 }
 
-/** A list for an option such as `--public-key <file...>`. */
+/** Parsed option values. A variadic option such as `--public-key <file...>` has a list as its value. */
 export type LedgerCommandOptions = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
 
 export interface LedgerCommandPorts extends NodePorts {

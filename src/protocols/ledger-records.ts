@@ -18,7 +18,7 @@ export interface LedgerRecords {
   read<S extends z.ZodType>(name: string, schema: S): Promise<z.infer<S> | undefined>;
   /** Like `read`. Rejects with `RecordUntrusted` unless a trusted key has signed the document. */
   readSigned<S extends z.ZodType>(name: string, schema: S): Promise<z.infer<S> | undefined>;
-  /** Names of all objects in a folder (`a/b/`), in ascending order. Those of documents end in `.json`. */
+  /** Lists the names of all objects in a folder (`a/b/`), in ascending order. Document names end in `.json`. */
   listNames(folder: string): Promise<readonly string[]>;
   /** Compresses, encrypts and stores a stream of any length, in bounded memory. If it throws, nothing is stored. */
   store(name: string, bytes: AsyncIterable<Uint8Array>, content: string): Promise<Artifact>;

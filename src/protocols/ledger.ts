@@ -15,7 +15,7 @@ export type Ledger = SetLedger | ChainLedger;
 interface LedgerBase {
   /** The value of `protocol` in the config, and the name of the ledger's folder. */
   readonly name: string;
-  /** Schema for an entry of `nodes`. Undefined if the nodes come from those of another ledger. */
+  /** Schema for an entry of `nodes`. Undefined if this ledger's nodes are derived from another ledger's nodes. */
   readonly node?: z.ZodObject;
   /** The folder in `examples` with the config for `init`. */
   readonly example?: string;
@@ -28,7 +28,7 @@ export interface ChainLedger extends LedgerBase {
   getCompanionNode(node: EthereumNode): SetNode | undefined;
 }
 
-/** A ledger that is backed up as sets: components in a certain order. `Node`: its nodes in the config. */
+/** A ledger that is backed up as sets of ordered components. `Node` is the type of the ledger's node config. */
 export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   readonly keeps: 'sets';
   readonly protocol: Protocol;
@@ -44,7 +44,7 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   warnings?(node: Node): readonly string[];
   /** The folder with the settings of `ledgerhold lightning`, if that replicates the node's database. `serve` watches it. */
   getReplicationFolder?(node: Node): string;
-  /** Checks of `doctor`, in addition to those of databases. */
+  /** Ledger-specific `doctor` checks, which run in addition to the database checks. */
   readonly checks?: readonly NodeCheck<Node>[];
   /** Ledger-specific CLI commands: `ledgerhold <ledger name> <command>`. */
   readonly commands?: readonly LedgerCommand<Node, DumpCommandPorts>[];
@@ -62,7 +62,7 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   listMissingFacts?(facts: Manifest['facts']): readonly string[];
   /** How the network has changed since a set. Undefined if it has not, or this is unknown. */
   describeNetworkUpgrade?(node: Node, set: Pick<Manifest, 'facts'>, ports: Calls): Promise<string | undefined>;
-  /** Number of secrets in Secrets Manager for a node on AWS. They cost money. */
+  /** Number of Secrets Manager secrets that a node needs on AWS, each of which is billed. */
   readonly secretsOnAws?: number;
   /** The ledger's own captures for Lambda. Default: none, so they run only where `backup` or `serve` runs. */
   readonly onAws?: LedgerOnAws;
@@ -82,7 +82,7 @@ export interface Reduced<Node> {
  */
 export interface LedgerOnAws {
   readonly name: string;
-  /** By component. `node`: its name. */
+  /** Capture functions, keyed by component name. `node` is the node's name. */
   readonly captures: Readonly<
     Record<string, (node: string, source: FetchedSource, ports: FetchPorts) => Promise<Captured>>
   >;

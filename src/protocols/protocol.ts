@@ -32,7 +32,7 @@ export interface ProtocolOrdering {
 export interface ComposeDeployment {
   /** The databases that the node uses, by role. */
   readonly databases: ReadonlyMap<string, string>;
-  /** Its `.env` file. */
+  /** The variables in the deployment's `.env` file. */
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Version of the node's images, if known. */
   readonly imageTag?: string;
@@ -81,7 +81,7 @@ export interface Protocol extends ProtocolOrdering {
     readonly loses: readonly string[];
     /** What the node recovers from the network automatically after a restore. */
     readonly returns?: readonly string[];
-    /** What a new node can do with the identity of the captured one, in one sentence for the plan. */
+    /** Describes what a new node can do with the captured node's identity, in one sentence for the plan. */
     readonly identityNote?: (identity: string) => string;
     /** Manual steps for the operator after a restore. */
     readonly after: readonly string[];

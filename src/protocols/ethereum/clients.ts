@@ -52,7 +52,7 @@ export function parseClientVersion(version: string): Client | undefined {
 
 /** -32601 from the specification; -32604 from Besu, for an API that is off; -32004 from EIP-1474. */
 const NO_METHOD = new Set([-32601, -32604, -32004]);
-/** Clients also give this code if their method of the same name has other arguments. */
+/** JSON-RPC "invalid params". Clients return this code if they have the method, but with different arguments. */
 const BAD_ARGUMENT = -32602;
 
 /** Whether an error means that the node has no such method, or does not allow this caller to use it. */

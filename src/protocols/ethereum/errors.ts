@@ -20,7 +20,7 @@ export const BlockDamaged = defineError('BlockDamaged', 'violation', (what: stri
   'Fetch the block again, or use another copy of the file.',
 ]);
 
-/** A block does not follow the one before it, or the expected one. */
+/** A block does not follow the preceding block, or does not have the expected parent. */
 export const ChainBroken = defineError('ChainBroken', 'violation', (what: string) => [
   what,
   'Give every file of the history once, in order. If that does not help, use another copy of this one.',
@@ -34,7 +34,7 @@ export const ChainFileDamaged = defineError('ChainFileDamaged', 'violation', (wh
   options,
 ]);
 
-/** It is unclear which hash rule applies to a header, and no later block's parent hash settles it. */
+/** A header's hash rule is ambiguous, and no later block's parent hash resolves the ambiguity. */
 export const HashRuleUnclear = defineError('HashRuleUnclear', 'unknown', (what: string) => [
   what,
   'Also give the next file, or the hash with --expect-head.',

@@ -35,7 +35,7 @@ export interface VerifiedBlockStream {
 /** Checks that the validators signed each block. */
 export interface SealCheck {
   readonly onHeader: OnHeader;
-  /** Call it after the last block. Throws `SealsWrong` or `ValidatorsWrong`. */
+  /** Call after the last block. Throws `SealsWrong` or `ValidatorsWrong`. */
   assertSealed(): void;
 }
 

@@ -17,7 +17,7 @@ export interface ChainFileReport {
   readonly rules: Readonly<Partial<Record<HashRule, number>>>;
   /** The number of items that no known header field covers. */
   readonly unchecked: number;
-  /** The first problems. `moreProblems` is the number of the others. */
+  /** The first problems found. `moreProblems` counts the rest. */
   readonly problems: readonly ChainProblem[];
   readonly moreProblems: number;
   /**

@@ -9,7 +9,7 @@ const OP_1 = 0x51;
 const OP_CHECKMULTISIG = 0xae;
 const KEY_LENGTHS = [33, 65];
 
-/** Reads a script such as "2 of these 3 keys"; undefined for any other one. */
+/** Parses an M-of-N multisig script. Returns undefined for any other script. */
 export function parseMultisigScript(script: string): Multisig | undefined {
   const bytes = Buffer.from(script, 'hex');
   const signatures = bytes[0] ?? 0;

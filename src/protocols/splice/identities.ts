@@ -140,7 +140,7 @@ export function parseIdentitiesReading(body: Uint8Array): Reading {
   }
 }
 
-/** Reads the document that a set has instead of identities. */
+/** Parses the placeholder document that a set stores when its identities were not captured. */
 export const parseAbsenceReading = (body: Uint8Array): Reading =>
   buildAbsenceReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
 

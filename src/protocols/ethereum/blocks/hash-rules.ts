@@ -22,7 +22,7 @@ export const ISTANBUL_MIX = Buffer.from('63746963616c2062797a616e74696e652066617
 export const isIstanbul = (bytes: Uint8Array, layout: BlockLayout): boolean =>
   isSameHash(bytes, getFieldStart(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
 
-/** Shared by all blocks whose header is hashed unchanged, to avoid allocations. */
+/** One shared rule list for all blocks whose header is hashed unchanged, to avoid allocations. */
 const PLAIN_KECCAK: readonly HashRule[] = ['keccak'];
 
 /** The possible rules for a header, most likely first. Never empty. */

@@ -105,7 +105,7 @@ export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader
     if (previous !== undefined) checkParentLink(bytes, previous);
   }
 
-  /** After an unreadable block, the next one cannot be checked against it. */
+  /** Called after an unreadable block, because the following block then has no parent to be checked against. */
   function resetPreviousBlock(): void {
     if (state.previous !== undefined) confirmHashRule(state.previous.hash, state.previous.rules[0] ?? 'keccak');
     state.previous = undefined;

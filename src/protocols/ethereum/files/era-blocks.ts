@@ -23,7 +23,7 @@ interface Header {
   readonly hash: Uint8Array;
   readonly receiptsRoot: Uint8Array;
   readonly difficulty: bigint;
-  /** Dropped when the block is complete. */
+  /** The header's RLP. Released once the block has been assembled, to save memory. */
   bytes: Uint8Array | undefined;
 }
 
@@ -63,7 +63,7 @@ export async function* readEraBlocks(
 /** `mainnet-00000-5ec1ffb8.era1`, `mainnet-00000-c31b362e-noproofs.ere`. */
 const ERA_NAME = /-([0-9a-f]{8})(?:-[a-z-]+)?\.(?:era1|erae?|ere)$/;
 
-/** `found`: eight digits, of the accumulator in era1, else of the last block's hash. */
+/** `found` is eight hex digits: the start of the accumulator (era1) or of the last block's hash (ere). */
 function assertNameMatchesContent(name: string, found: string | undefined): void {
   const id = ERA_NAME.exec(basename(name))?.[1];
   if (id === undefined || id === found) return;
@@ -90,7 +90,7 @@ function createArchiveReader(keccak: Keccak) {
 
   const createDamageError = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
 
-  /** The header that a record belongs to: the next one without a record of its kind. */
+  /** Assigns the record to the first header that has no record of this kind yet, and returns that header. */
   function matchHeader(record: StoreRecord, kind: number[], what: string): Header {
     const header = headers[kind.length];
     if (header === undefined) throw createDamageError(record, `${what} without a header`);

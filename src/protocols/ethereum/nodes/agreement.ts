@@ -63,7 +63,7 @@ export async function findAgreedBlock(lowest: number, highest: number, props: Ag
 export const fetchExportableHeight = async (monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
   fetchConfirmedHeight(await monitor.fetchHead(signal), monitor, confirmations, signal);
 
-/** Never above the head, because a node that is catching up may know a final block that it does not have yet. */
+/** The result is capped at `head`, because a syncing node may know of a final block that it does not have yet. */
 const fetchConfirmedHeight = async (head: number, monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
   Math.min(head, (await monitor.fetchFinalized(signal)) ?? Math.max(head - confirmations, 0));
 
@@ -153,7 +153,7 @@ async function queryValidator(validator: ChainNode, { number, hash }: BlockRef, 
   return { ...answer, hash: validatorHash, outcome: validatorHash === hash ? 'agrees' : 'differs' };
 }
 
-/** Leaves out the nodes that do not answer. */
+/** Nodes that fail or time out are omitted from the result. */
 export async function readHeads(nodes: readonly ChainNode[], props: QueryProps): Promise<NodeHead[]> {
   const heads = nodes.map(async (node) => {
     const reply = await callWithTimeout((signal) => node.fetchHead(signal), props);

@@ -45,7 +45,7 @@ export interface ChainNodeSettings extends RetryTiming {
   readonly client: Client;
   /** Must accept answers of `RPC_BODY_BYTES`. */
   readonly http: Http;
-  /** Receives each warning once: the node is a different client than the config says. */
+  /** Called once per warning, for example if the node runs a different client than the config says. */
   readonly warn?: (text: string) => void;
 }
 

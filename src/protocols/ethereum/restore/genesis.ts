@@ -4,7 +4,7 @@ const Transition = z.looseObject({ block: z.int() });
 const Genesis = z.looseObject({ config: z.looseObject({ transitions: z.array(Transition).optional() }) });
 const Istanbul = z.looseObject({ epoch: z.int().min(0).optional(), testQBFTBlock: z.int().min(0).nullish() });
 
-/** The genesis for the import. `changed`: it differs from the network's file, but has the same genesis block. */
+/** The genesis for the import. `changed` is true if it differs from the network's file; block 0 stays the same. */
 export interface ImportGenesis {
   readonly genesis: unknown;
   readonly changed: boolean;

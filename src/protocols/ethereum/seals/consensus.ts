@@ -15,7 +15,7 @@ export interface Consensus {
   readonly contracts: readonly { readonly block: number; readonly on: boolean }[];
   /** Validators that the genesis sets at a block, without votes. */
   readonly sets: readonly { readonly block: number; readonly validators: readonly string[] }[];
-  /** GoQuorum: blocks before this one needed the older quorum of 2F + 1. */
+  /** GoQuorum: blocks before this block number needed the older quorum of 2F + 1. */
   readonly newQuorumFrom: number;
   /** GoQuorum: where the older quorum is switched on or off. */
   readonly oldQuorum: readonly { readonly block: number; readonly on: boolean }[];
@@ -31,7 +31,7 @@ interface Epochs {
   readonly countsFirstVote: boolean;
 }
 
-/** The default of every client. */
+/** The default epoch length of every client, in blocks. */
 const EPOCH = 30_000;
 
 const Count = z.int().min(0);
@@ -173,7 +173,7 @@ function lowercaseKeys(value: unknown): unknown {
 const findEpochs = ({ epochs }: Consensus, number: number): Epochs | undefined =>
   epochs.findLast(({ block }) => block <= number);
 
-/** Whether votes start again with this block. */
+/** Whether this block starts an epoch, which discards all pending votes. */
 export function startsEpoch(consensus: Consensus, number: number): boolean {
   const { origin = 0, length = EPOCH } = findEpochs(consensus, number) ?? {};
   return (number - origin) % length === 0;

@@ -29,7 +29,7 @@ export interface Vote {
   readonly add: boolean;
 }
 
-/** Blocks of a span that get the same verdict. Proposer and signers are those of block `first`. */
+/** Blocks of a span that get the same verdict. `proposer` and `signers` come from block `first`. */
 export interface SealGroup {
   readonly proposer: string;
   /** Sorted. An empty string stands for a seal that is not a valid signature. */

@@ -102,7 +102,7 @@ async function inspectStandby(node: MultiChainNode, ports: NodePorts): Promise<O
   }
 }
 
-/** `own` holds the handshakes of the new node, which may use the same address as the old one. */
+/** `own` holds the new node's handshake addresses. The new node may use the same address as the old node. */
 async function queryPeersAboutOldNode(
   node: MultiChainNode,
   old: OldNode,
@@ -283,7 +283,7 @@ async function inspectReplacedNode(
 }
 
 const Permission = z.looseObject({ address: z.string(), type: z.string(), startblock: z.int(), endblock: z.int() });
-/** Each of these lets an address send. */
+/** Any one of these permissions lets an address send transactions. */
 const SEND_PERMISSIONS = new Set(['send', 'issue', 'create', 'admin', 'activate']);
 const Parameters = z.looseObject({ 'anyone-can-send': z.boolean().default(false) });
 

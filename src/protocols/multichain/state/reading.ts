@@ -26,14 +26,14 @@ export const StateRecord = z.object({
   hash: z.string(),
   /** The node's handshake address. */
   identity: z.string().nullable(),
-  /** How many private keys its wallet had. */
+  /** The number of private keys in the node's wallet. */
   keys: z.int().min(0),
   /** The chain's address format. Absent if `wallet.dat` could not be parsed; then only key counts are compared. */
   form: CopiedAddressFormat.optional(),
 });
 export type StateRecord = z.infer<typeof StateRecord>;
 
-/** The second argument lists the addresses owned by `wallet.dat`, or is undefined if that could not be parsed. */
+/** `ownedAddresses` lists the addresses owned by `wallet.dat`, or is undefined if the file could not be parsed. */
 export const toStateReading = (
   { identity, height, keys }: StateRecord,
   ownedAddresses: readonly string[] | undefined,

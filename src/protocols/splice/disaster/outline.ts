@@ -60,22 +60,22 @@ export class Outline {
         if (this.#isEscaped) this.#isEscaped = false;
         else if (byte === BACKSLASH) this.#isEscaped = true;
         else if (byte === QUOTE) {
-          this.#keep(bytes.subarray(from, at));
+          this.#appendToOutline(bytes.subarray(from, at));
           this.#endString(this.#string);
           from = at;
         }
       } else if (byte === QUOTE) {
-        this.#keep(bytes.subarray(from, at + 1));
+        this.#appendToOutline(bytes.subarray(from, at + 1));
         this.#string = this.#size;
         from = at + 1;
       } else {
         const wasPassing = this.#isPassing;
-        this.#step(byte);
+        this.#trackDepthAndFieldBoundary(byte);
         if (!wasPassing && this.#isPassing) passFrom = at + 1;
         if (wasPassing && !this.#isPassing) passed.push(bytes.subarray(passFrom, at));
       }
     }
-    this.#keep(bytes.subarray(from));
+    this.#appendToOutline(bytes.subarray(from));
     if (this.#isPassing) passed.push(bytes.subarray(passFrom));
     return passed;
   }
@@ -86,7 +86,7 @@ export class Outline {
   }
 
   /** Reads a byte outside of strings. */
-  #step(byte: number): void {
+  #trackDepthAndFieldBoundary(byte: number): void {
     if (isOpeningBracket(byte)) this.#depth += 1;
     else if (isClosingBracket(byte)) this.#depth -= 1;
     if (this.#depth === 1 && byte === COLON && this.#name === this.#field) {
@@ -95,32 +95,32 @@ export class Outline {
     } else if (this.#depth === 0 || (this.#depth === 1 && byte === COMMA)) this.#isPassing = false;
   }
 
-  #keep(bytes: Uint8Array): void {
+  #appendToOutline(bytes: Uint8Array): void {
     if (this.#isLong) {
-      this.#expectBase64(bytes);
+      this.#assertBase64(bytes);
       return;
     }
-    if (this.#size + bytes.length > this.#kept.length) this.#grow(bytes.length);
+    if (this.#size + bytes.length > this.#kept.length) this.#growOutlineBuffer(bytes.length);
     this.#kept.set(bytes, this.#size);
     this.#size += bytes.length;
     if (this.#string === undefined || this.#size - this.#string <= MAX_STRING_BYTES) return;
-    this.#expectBase64(this.#kept.subarray(this.#string, this.#size));
+    this.#assertBase64(this.#kept.subarray(this.#string, this.#size));
     [this.#size, this.#isLong] = [this.#string, true];
   }
 
   #endString(start: number): void {
     const isLong = this.#isLong;
     [this.#string, this.#isLong] = [undefined, false];
-    if (isLong) this.#keep(Buffer.from(LONG_STRING_PLACEHOLDER));
+    if (isLong) this.#appendToOutline(Buffer.from(LONG_STRING_PLACEHOLDER));
     if (this.#depth === 1) this.#name = this.#kept.toString('latin1', start, this.#size);
   }
 
-  #expectBase64(bytes: Uint8Array): void {
+  #assertBase64(bytes: Uint8Array): void {
     const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
     if (!/^[A-Za-z0-9+/=]*$/.test(text)) this.#fail('a long field of it is not Base64');
   }
 
-  #grow(by: number): void {
+  #growOutlineBuffer(by: number): void {
     if (this.#size + by > MAX_OUTLINE_BYTES) this.#fail('it has far more fields than a dump');
     const larger = Buffer.alloc(2 * (this.#size + by));
     larger.set(this.#kept.subarray(0, this.#size));

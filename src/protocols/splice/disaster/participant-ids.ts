@@ -21,7 +21,7 @@ const ReservedId = z.strictObject({
   node: NodeName,
   /** The new participant. */
   id: z.string(),
-  /** The old participant, whose identities the new one gets. */
+  /** The old participant, whose identities the new participant gets. */
   from: z.string(),
   /** Set that has these identities; absent if they came from elsewhere. */
   set: z.string().optional(),
