@@ -89,7 +89,7 @@ async function warnIfOld(ctx: Context, vault: Vault, set: StoredManifest, key: s
 }
 
 /**
- * Says why a key may not be new. Undefined if the previous set lists its keys, and this is not one of them. Sets of
+ * Says why a key may not be new. Undefined if the previous set lists its keys, and `key` is not among them. Sets of
  * snapshots list no keys, so the record of the previous rotation is used for them.
  */
 async function explainKeyAge(ctx: Context, vault: Vault, { value }: StoredManifest, key: string) {

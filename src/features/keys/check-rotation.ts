@@ -142,7 +142,7 @@ async function syncSecondVault(ctx: Context, node: SetNode, vault: Vault): Promi
   }
 }
 
-/** Reads every byte of the set. Undefined if it is valid. */
+/** Reads every byte of the set. Undefined if the set is valid. */
 async function verifySetBytes(
   ctx: Context,
   vault: Vault,

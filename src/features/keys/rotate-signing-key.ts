@@ -76,13 +76,13 @@ async function openNextKey(
   return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
 }
 
-/** `key.pem`, `key-2.pem`, `key-3.pem`. */
+/** Increments the number in a file name: `key.pem` becomes `key-2.pem`, then `key-3.pem`. */
 export function getNextKeyFileName(name: string): string {
   const [, stem = name, number = '1', extension = ''] = /^(.*?)(?:-(\d{1,6}))?(\.[^./]*)?$/.exec(name) ?? [];
   return `${stem}-${Number(number) + 1}${extension}`;
 }
 
-/** Never overwrites another key. */
+/** Does nothing if the file already has this key. Rejects if the file has other content. */
 async function writePublicKey(file: string, pem: string): Promise<void> {
   try {
     await writeFile(file, pem, { flag: 'wx' });

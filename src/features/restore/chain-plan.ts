@@ -129,7 +129,7 @@ export async function planChainRestore(
   };
 }
 
-/** Only GoQuorum's steps depend on the genesis, so other clients' plans do without one that cannot be read. */
+/** Only GoQuorum's steps depend on the genesis, so for other clients an unreadable genesis is ignored. */
 async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise<unknown> {
   if (genesis === undefined) return undefined;
   return client === 'quorum' ? await readGenesis(genesis) : await readGenesis(genesis).catch(ignoreMissingClient);

@@ -168,7 +168,8 @@ function assertCompared(survivors: readonly Survivor[], option: string): void {
 }
 
 /**
- * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A copy that is ahead is one.
+ * A node that is ahead is no conflict, because it sends its blocks to the restored nodes. A vault copy that is ahead
+ * conflicts with the restore.
  */
 export function findConflict({ kind, state, name, text }: Survivor): Conflict[] {
   if (state === 'other-chain') {

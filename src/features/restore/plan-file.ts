@@ -47,7 +47,7 @@ async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, fi
   );
 }
 
-/** Throws if it is a plan that another command takes. */
+/** Throws `PlanUnreadable` if `value` is a valid plan of a kind that another command takes. */
 function assertNotOtherPlanKind(file: string, value: unknown): void {
   if (NetworkPlan.safeParse(value).success) {
     throw new PlanUnreadable(

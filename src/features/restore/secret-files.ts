@@ -60,7 +60,7 @@ export async function unpackSecretFolder(
 
 /**
  * Removes the temporary files of a killed run, which may contain unencrypted keys. If another run is writing the same
- * file now, that run fails; one of the two has to.
+ * file now, that run fails: two runs cannot both create the file.
  */
 async function removeUnfinished(path: string): Promise<void> {
   const folder = dirname(path);

@@ -2,7 +2,7 @@ import type { Clock } from '../../core/ports.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Like `ask`, but the answer for a key is used for a minute. */
+/** Wraps `load` so that its result for a key, even a rejection, is reused for one minute. */
 export function withCache<Rest extends unknown[], Value>(
   clock: Clock,
   load: (key: string, ...rest: Rest) => Promise<Value>,

@@ -72,7 +72,7 @@ export function selectNodes(config: Config, name: string | undefined): AnyNode[]
   return selected.flatMap((node) => [node, getPayloadNode(node) ?? []].flat());
 }
 
-/** Encrypts to the recipients of the config. It cannot decrypt. */
+/** Opens the encryption for the config's age recipients or KMS key. The result cannot decrypt. */
 export async function openEncryption({ config: { encryption } }: LoadedConfig): Promise<Encryption> {
   if (encryption === 'none') return noEncryption;
   if (encryption.recipients !== undefined) return createAgeEncryption(encryption.recipients);

@@ -19,10 +19,10 @@ import { type LoadedConfig, NotSupportedYet } from './config.ts';
 import { queryDatabaseName } from './effective-database.ts';
 import { UsageError } from './usage-error.ts';
 
-/** A node with known addresses and a checked order. */
+/** A node with resolved database addresses and a validated capture order. */
 export interface PreparedNode {
   readonly node: SetNode;
-  /** With the laws for this node's components. */
+  /** The node's protocol, with its invariants scoped to this node's components. */
   readonly protocol: Protocol;
   readonly components: readonly ConfiguredComponent[];
   readonly plan: WavePlan;
@@ -74,14 +74,14 @@ async function resolveDatabases(
 ): Promise<Map<string, PostgresSource>> {
   const databases = new Map<string, PostgresSource>();
   for (const [component, { postgres }] of Object.entries(node.components)) {
-    // In RDS: uses snapshots.
+    // A component without `postgres` is in RDS, and is backed up by snapshots.
     if (postgres === undefined) continue;
     databases.set(component, await resolvePostgresSource(ctx, postgres, names.get(component)));
   }
   return databases;
 }
 
-/** `name`: the database's name. If it is missing, the deployment is asked. */
+/** Resolves a database's URL. `name` is the database's name; without it, the config's `database` command is run. */
 export async function resolvePostgresSource(
   { config, path, secrets }: LoadedConfig,
   postgres: PostgresConfig,
@@ -132,7 +132,7 @@ export function buildRun(
     slot,
     reason,
     components: components.map(toRunComponent),
-    // On one machine a poll waits itself.
+    // The self-hosted runner needs no pause between polls, because each poll does its own waiting.
     pollSeconds: 0,
     maxSpreadSeconds: node.maxSpread,
   });

@@ -37,8 +37,8 @@ export async function readPublicKey(key: string, path: (relative: string) => str
 }
 
 /**
- * Opens the signing key for this vault, and signs the earlier keys that were used here. So its public key is enough to
- * verify everything.
+ * Opens the signing key for this vault, and signs the earlier keys that were used here. The current public key then
+ * suffices to verify everything.
  */
 export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<Signer> {
   const signer = await openSigner(ctx);
@@ -51,7 +51,7 @@ export async function openVaultSigner(ctx: LoadedConfig, vault: Vault): Promise<
   return signer;
 }
 
-/** A problem with the signing key. `blocks`: the config's keys do not prove the sets in the vault. */
+/** A problem with the signing key. `blocks`: the config's keys cannot verify the sets in the vault. */
 export interface KeyProblem {
   readonly blocks: boolean;
   readonly text: string;

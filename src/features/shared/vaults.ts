@@ -18,7 +18,7 @@ export async function openVault(location: VaultLocation, path: (relative: string
 }
 
 /**
- * Opens a vault for writing. For a new vault, first checks that the place is suitable. Rejects with `FolderTaken`,
+ * Opens a vault for writing. For a new vault, first checks that the location is suitable. Rejects with `FolderTaken`,
  * `VaultUnfit` or `VaultUnavailable`.
  */
 export async function openWritableVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
@@ -29,7 +29,7 @@ export async function openWritableVault(location: VaultLocation, path: (relative
   return vault;
 }
 
-/** Tries the place of a vault. Resolves to false if nothing was written, as on AWS. `again`: also if it was tried before. */
+/** Tests a vault's folder or bucket. False if no test write was made, as on AWS. `again`: repeat an earlier test. */
 export async function probeVaultLocation(
   { folder, s3 }: VaultLocation,
   path: (relative: string) => string,

@@ -72,7 +72,7 @@ export interface RestoredDatabase {
   readonly lost: readonly string[];
   /** What differs from the captured database, and the statement that corrects it. */
   readonly leftOut: readonly LeftOut[];
-  /** Since when it has been in place, if an earlier call of `applyPlan` put it there. */
+  /** When an earlier call of `applyPlan` put the database in place. Absent if this call did. */
   readonly inPlaceSince?: string;
 }
 

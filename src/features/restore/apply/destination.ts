@@ -57,7 +57,7 @@ export async function queryTargetState({
 
 export type UsableState = Exclude<TargetState, { next: 'stop' }>;
 
-/** Like `stateOf`, but rejects with `DatabaseNameTaken` if no name is free. */
+/** Like `queryTargetState`, but rejects with `DatabaseNameTaken` if no name is free. */
 export async function requireUsableState(destination: Destination): Promise<UsableState> {
   const state = await queryTargetState(destination);
   if (state.next === 'stop') throw new DatabaseNameTaken(state.taken, state.why);
@@ -122,7 +122,7 @@ export async function restoreStagingDatabase(
 /** Without an old database, the mark of the restore replaces the comment of the restored one. */
 async function listOmittedComment({ server, target }: Destination, { database }: OpenedDump): Promise<LeftOut[]> {
   if (database?.comment === undefined || (await server.queryOwnership(target.database)) !== undefined) return [];
-  // The captured database came from a restore itself. Its mark would hide that of this one.
+  // The captured database was itself restored earlier. Its old mark would hide the mark of the current restore.
   if (database.comment.includes(MARK_FORMAT)) return [];
   const make = replaceDatabaseName(database.comment, database, target.database);
   return [{ what: "the database's comment", why: 'the restore needs the comment for its own notes', make }];
@@ -136,7 +136,7 @@ export async function markChecked(destination: Destination, { database, beside }
 }
 
 /**
- * The renamings that put the restored database in place. It gets the old one's comment, and the old one gets the mark.
+ * The renames that put the restored database in place. It gets the old database's comment; the old one gets the mark.
  * Rejects with `TargetInUse`.
  */
 export async function planSwitch(

@@ -145,7 +145,7 @@ export const RestoreTooSlow = defineError(
   ],
 );
 
-/** The volume has not been created from the snapshot yet, or something has written to it since. */
+/** The volume has not been created from the snapshot yet, or a client has written to the volume since. */
 export const VolumeNotBack = defineError('VolumeNotBack', 'refused', (component: string, set: string, why: string) => [
   `${component} does not have what set ${set} has: ${why}`,
   'Run the commands of the plan that make its volume from the snapshot, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands. Do not start the node.',

@@ -29,7 +29,7 @@ export interface LeftoverOptions extends ToolOptions {
   readonly vault: Vault;
 }
 
-/** Queries every server with a database of `node`. Rejects with a named `CaptureFailed` if one does not answer. */
+/** Queries every server with a database of `node`. Rejects with a `CaptureFailed` subclass if one is down. */
 export async function listLeftoverDatabases(
   node: string,
   sources: readonly PostgresSource[],
@@ -68,7 +68,7 @@ async function readManifestDigests(
 /**
  * Drops databases that restores of `node` have left: all of them, or none if one is refused. `orphans` are the other old
  * databases of these restores, which cannot be undone any more. Rejects with `NotLeftOver`, `TargetInUse`, `NotTheOwner`,
- * `ForeignSubscription` or a named `CaptureFailed`.
+ * `ForeignSubscription` or a subclass of `CaptureFailed`.
  */
 export async function dropLeftoverDatabases(
   node: string,
@@ -86,7 +86,7 @@ export async function dropLeftoverDatabases(
   const errors = new Map<FoundDatabase, LedgerholdError | undefined>();
   await forEachServer(sources, options, async (server, at) => {
     for (const each of removed.filter((one) => one.server === at)) {
-      // The config may have several users for a server. One who may drop it is enough.
+      // The config may have several users for a server. One user who may drop the database is enough.
       if (!errors.has(each) || errors.get(each) !== undefined) errors.set(each, await findDropError(server, each));
     }
   });

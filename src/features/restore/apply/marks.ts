@@ -6,7 +6,7 @@ import type { ToolOptions } from '../../../io/postgres/tools.ts';
 /** A restore that has put an artifact in place on a server, and that was not undone. */
 export type CompletedRestore = Pick<RestoreMark, 'set' | 'artifact' | 'at'>;
 
-/** Reads the restores from the comments of the server's databases. Rejects with a named `CaptureFailed`. */
+/** Reads the restores from the comments of the server's databases. Rejects with a subclass of `CaptureFailed`. */
 export async function listCompletedRestores(source: PostgresSource, tools: ToolOptions): Promise<CompletedRestore[]> {
   const databases = await withDatabaseServer(source, tools, (server) => server.listDatabases());
   return databases.flatMap(({ comment }) => {

@@ -160,7 +160,7 @@ export async function checkDiskSpace(
   return space < least ? { missing: shortage, doubts: [] } : { missing: [], doubts: shortage };
 }
 
-/** Disk space of the captured database. Older receipts do not have it. */
+/** The captured database's size on disk. Older receipts omit it: then uses the current size, or half the dump's. */
 async function estimateBytes({ destination: { component, target, server }, receipt }: PendingRestore): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);

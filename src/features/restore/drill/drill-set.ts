@@ -167,7 +167,7 @@ async function restorePart(
       if (reader.stream !== undefined) return { value: await reader.stream(open()), text: formatBytes(size) };
       const bytes = Buffer.concat(await Array.fromAsync(open()));
       const value = reader(bytes);
-      // It may contain private keys.
+      // The buffer may contain private keys.
       bytes.fill(0);
       return { value, text: formatBytes(size) };
     });

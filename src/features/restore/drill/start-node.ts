@@ -106,7 +106,7 @@ async function watchHealth(
   }
 }
 
-/** Waits for one poll interval, or until the program exits. Undefined if it still runs. */
+/** Waits for one poll interval, or until the program exits. Undefined if the program still runs. */
 async function pollExit({ ended }: ProgramGroup, signal: AbortSignal): Promise<number | string | undefined> {
   const waiting = new AbortController();
   const over = pause(POLL_SECONDS, AbortSignal.any([signal, waiting.signal])).then(

@@ -42,7 +42,7 @@ export interface Points {
   readonly unlogged: ReadonlyMap<string, string>;
 }
 
-/** A transaction log, and the components that it restores: all whose databases are on that server, or the one in RDS. */
+/** A transaction log, and the components that it restores: those on one self-hosted server or RDS instance. */
 interface Log extends Omit<Logged, 'role'> {
   readonly parts: readonly ConfiguredPart[];
   /** For a self-hosted server: plans its recovery to a time. */

@@ -95,7 +95,7 @@ export async function surveyParts(
 
 /** A part's current state, and its earlier restores. */
 interface CurrentState extends Pick<Part, 'states' | 'restored'> {
-  /** Why its position cannot be read, though it survives. */
+  /** Why the position of a surviving part cannot be read. */
   readonly unread?: string;
   readonly promotion?: Promotion;
 }

@@ -25,7 +25,7 @@ export interface ChainApplyOptions extends HistoryOptions, Pick<ChainRestore, 'h
   readonly batchBytes?: number;
 }
 
-/** A plan that `checkChainPlan` has passed. */
+/** The result of `checkChainPlan` for a valid plan. */
 export interface CheckedPlan {
   readonly binary: string;
   /** The files to import. */
@@ -76,7 +76,7 @@ export async function applyChainPlan(
 /** A folder for temporary files, on the disk of the chain: it has room for a batch of blocks. */
 const WORK_FOLDER = '.ledgerhold-restore';
 
-/** New file systems have this folder, so it does not count as content. */
+/** New file systems have `lost+found`, so that folder does not count as content. */
 const IGNORED_ENTRIES = ['lost+found'];
 
 /** Empty if there is no folder yet. Rejects with `DatadirNotEmpty` if `folder` is a file. */
@@ -90,7 +90,7 @@ async function listFolderEntries(folder: string): Promise<string[]> {
   }
 }
 
-/** If several restores start at the same time, only one continues. */
+/** Creating `work` acts as a lock: if several restores start at the same time, only one continues. */
 async function claimDatadir(datadir: string, work: string): Promise<void> {
   try {
     // Not recursive: on a file system that allows no new folders, Node would try for ever.

@@ -51,7 +51,7 @@ export type RestoreAttempt = <T>(
 /** Larger batches need more disk, but fewer starts of the client and fewer compactions of its database. */
 const BATCH_BYTES = 1024 ** 3;
 
-/** `none`: nothing shows that the chain has any. */
+/** Whether private contract state was restored. `none`: nothing shows that the chain has private state. */
 export type PrivateState = 'none' | 'restored' | 'left-out';
 
 export interface RestoredChain {

@@ -72,7 +72,7 @@ export async function startClient(chain: ChainClient, mode: Isolation['mode']): 
   }
 }
 
-/** A call that fails takes `PAUSE_MS`. */
+/** Polls until the client answers. The loop needs no sleep, because a failed `call` already waits `PAUSE_MS`. */
 async function waitUntilReady(call: CallClient, hasEnded: () => boolean): Promise<void> {
   let last = 'no answer';
   for (let waited = 0; waited < START_TIMEOUT_MS; waited += PAUSE_MS) {

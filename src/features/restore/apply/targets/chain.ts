@@ -122,7 +122,7 @@ function chooseGenesis({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | 
 function updateSurvey(plan: ChainRestorePlan, now: Survey, newest: number, hasOtherGenesis: boolean): Survey {
   const planned = plan.survivors ?? [];
   const isReachable = (name: string) => now.survivors.some((each) => each.name === name && each.state !== 'unknown');
-  // Nodes that have split after the backup each look merely ahead of it. Only both together show the split.
+  // Two nodes that forked after the backup each look merely ahead of it. The fork shows only if both answer.
   const isRivalUnreachable = planned.some(
     ({ kind, name, state }) => kind === 'node' && state === 'ahead' && !isReachable(name),
   );

@@ -30,7 +30,7 @@ export interface NetworkComparison {
   readonly compared: number;
   /** Members that are not compared. */
   readonly outside: readonly OutsideMembers[];
-  /** The readers that were compared with a source that went back, by their ids. */
+  /** The ids of the readers that were compared with a rolled-back source. */
   readonly readers: readonly string[];
   readonly waits: readonly (NetworkPlan['waits'][number] & { readonly progress: readonly WaitProgress[] })[];
 }

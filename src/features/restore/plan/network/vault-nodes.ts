@@ -189,9 +189,9 @@ export function compareCandidates(
 /** What a node that only the vault knows must do if the planned sets are restored. */
 export interface OtherNode {
   readonly node: string;
-  /** Its newest set that fits with the planned ones; null if it has none. */
+  /** The node's newest set that is consistent with the planned sets; null if there is none. */
   readonly set: string | null;
-  /** Why its newest usable set does not fit. */
+  /** Why the node's newest usable set conflicts with the planned sets. */
   readonly conflicts: readonly string[];
 }
 

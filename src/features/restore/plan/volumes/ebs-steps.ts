@@ -2,22 +2,22 @@ import type { Command } from '../../../../core/restore/plan.ts';
 import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
 import { quoteShellArg } from '../../../../core/shell-quote.ts';
 
-/** An EBS volume that comes back from its snapshot. */
+/** An EBS volume that is restored from its snapshot. */
 export interface LostEbsVolume {
   readonly volume: EbsVolume;
-  /** The id of the volume that is in its place now. */
+  /** The id of the current volume, which the restore replaces. */
   readonly old: string;
   /** `snap-…` */
   readonly snapshot: string;
   /** The components on the volume, for display. */
   readonly components: readonly string[];
-  /** Whether it has the files of a PostgreSQL server. */
+  /** Whether the volume has the files of a PostgreSQL server. */
   readonly isServer: boolean;
   /** Where the commands keep the id of the new volume. */
   readonly file: string;
   /** Idempotency token: EC2 creates only one volume per token. */
   readonly token: string;
-  /** The new volume's Name tag, which tells it from the old one. */
+  /** The new volume's Name tag, which distinguishes it from the old volume. */
   readonly name: string;
 }
 
