@@ -3,7 +3,7 @@ import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { holdSet } from '../../vault/sets/holds.ts';
 import type { BaseContext } from '../shared/context.ts';
 
-/** Longer than any restore. If the process is killed, the hold expires after this time. */
+/** How long a set is protected: longer than any restore. If the process is killed, the hold expires by itself. */
 const HOLD_HOURS = 24;
 
 export interface UsedSet {

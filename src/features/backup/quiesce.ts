@@ -107,7 +107,7 @@ function buildServerOrder(
   return { source: { kind, id }, order: { ...order, ...target } };
 }
 
-/** Lists the node's databases in capture order. Calls RDS once for each database that is there. */
+/** Lists the node's databases in capture order. Makes one RDS request for each database that is hosted in RDS. */
 async function listDatabasesInOrder(ctx: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
   const volumes = getDatabaseVolumes(node);
@@ -117,7 +117,7 @@ async function listDatabasesInOrder(ctx: LoadedConfig, prepared: PreparedNode): 
     if (part?.source?.kind !== 'database' && part?.source?.kind !== 'instance') continue;
     const readPositions = createPositionReader(protocol, part, getSetLedger(node.protocol).getIdentity?.(node));
     const source = databases.get(component);
-    // A snapshot of a volume may take hours: no transaction may wait for it.
+    // A volume snapshot may take hours, so no database transaction is kept open until that snapshot is ready.
     const withServer = source === undefined || volumes.has(component);
     found.push({
       component,

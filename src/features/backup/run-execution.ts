@@ -18,7 +18,7 @@ const MAX_STATES_PER_POLL = 200;
 
 /** The messages for an execution that gives the caller no result. */
 export interface ExecutionMessages {
-  /** Completes "the execution was aborted before …". */
+  /** The text that completes the message "the execution was aborted before …". */
   readonly unfinished: string;
   /** The remedy if the execution was stopped. */
   readonly afterStop: string;

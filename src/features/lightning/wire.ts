@@ -86,18 +86,18 @@ export class FrameDecoder {
     this.#chunks.push(chunk);
     this.#size += chunk.length;
     while (this.#size >= FRAME_HEADER_BYTES) {
-      if ((this.#chunks[0]?.length ?? 0) < FRAME_HEADER_BYTES) this.#join();
+      if ((this.#chunks[0]?.length ?? 0) < FRAME_HEADER_BYTES) this.#mergeBufferedChunks();
       const length = this.#chunks[0]?.readUInt32BE() ?? 0;
       if (length === 0 || length > this.#getMaxBytes()) throw new RangeError(`a frame of ${length} bytes`);
       if (this.#size < 4 + length) return;
-      const all = this.#join();
+      const all = this.#mergeBufferedChunks();
       this.#chunks = all.length === 4 + length ? [] : [all.subarray(4 + length)];
       this.#size -= 4 + length;
       yield { kind: all[4] ?? 0, body: all.subarray(FRAME_HEADER_BYTES, 4 + length) };
     }
   }
 
-  #join(): Buffer {
+  #mergeBufferedChunks(): Buffer {
     const all =
       this.#chunks.length === 1 && this.#chunks[0] !== undefined ? this.#chunks[0] : Buffer.concat(this.#chunks);
     this.#chunks = [all];

@@ -14,7 +14,7 @@ export interface DeliverRequest {
   readonly member?: string;
 }
 
-/** Only AWS delivers. That may take hours, so the result appears in the registry. */
+/** The result if AWS makes all the deliveries. They may take hours, so their outcome appears in the registry. */
 interface DeliveryStarted {
   readonly status: 'STARTED';
   readonly execution: string;

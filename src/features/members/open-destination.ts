@@ -53,7 +53,7 @@ export async function createDestinationOpener(
   };
 }
 
-/** The AWS account of the delivery role: that of the deployed network, or else that of a vault on AWS. */
+/** The AWS account of the delivery role: the deployed network's account, or else the account of the vault's bucket. */
 export const getOperatorAccount = ({ aws, vault: { s3 } }: Config): string | undefined =>
   aws?.account ?? (s3?.endpoint === undefined ? s3?.account : undefined);
 

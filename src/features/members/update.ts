@@ -70,7 +70,7 @@ export function assertValidReason(reason: string | undefined): void {
   throw new UsageError('--reason is empty, too long, or has several lines', 'Give up to 300 characters in one line.');
 }
 
-/** Records that a member has left. It keeps the files that it has. */
+/** Records that a member has left. The member keeps the files that were already delivered. */
 export async function removeMember(ctx: Context, request: MemberRequest): Promise<MemberResult> {
   const registry = await openRegistry(ctx);
   const member = await requireMember(registry, request.member);

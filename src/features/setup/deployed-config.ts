@@ -11,14 +11,14 @@ export const NotWritable = defineError('NotWritable', 'usage', (key: string, val
   `Write it yourself: ${key}: ${value}`,
 ]);
 
-/** The parts of a config that a deployed stack knows, each as YAML in one line. */
+/** The config values that come from a deployed stack's outputs, each as one line of YAML. */
 export interface DeployedParts {
   readonly vault: string;
   readonly signing: string;
   readonly encryption: string;
 }
 
-/** As `cdk deploy --outputs-file` writes them: by stack, and by name. */
+/** The file that `cdk deploy --outputs-file` writes: values by stack name, then by output name. */
 const Outputs = z.record(z.string(), z.record(z.string(), z.string()));
 const Vault = z.object({ s3: z.object({ prefix: z.string() }) });
 
@@ -105,7 +105,7 @@ interface Ranged {
   readonly range?: readonly [number, number, number] | null;
 }
 
-/** Replaces the value, or adds the key before the nodes. */
+/** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
 function spliceYamlValue(text: string, { items }: YAMLMap<Ranged, Ranged>, key: string, value: string): string {
   const [start, end] = items.find(({ key: { value: name } }) => name === key)?.value?.range ?? [];
   if (start !== undefined && end !== undefined) {

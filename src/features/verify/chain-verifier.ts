@@ -39,7 +39,7 @@ export function createChainVerifier(
     });
     const verified = await verifyRecordFiles(ctx, records, { vault, consensus, trackFiles });
     const findings = [...genesisFindings, ...verified.flatMap((each) => each.findings)];
-    // The seals of invalid blocks mean nothing.
+    // Seals are not checked if any block is invalid, because they would prove nothing.
     if (consensus === undefined || findings.length > 0) return findings;
     const included = new Set(canonical);
     const sealed = verified.filter(({ record }) => included.has(record));

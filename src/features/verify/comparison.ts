@@ -59,7 +59,7 @@ interface OtherCopy {
   readonly findings: readonly Finding[];
 }
 
-/** Call this before the verification, which may take hours, so that a wrong path is reported at once. */
+/** Reads what the vault will be compared with. Call before the long verification, to report a wrong path at once. */
 export async function readBaselines(
   ctx: BaseContext,
   { remember, compare = [] }: ComparisonRequest,

@@ -71,7 +71,7 @@ async function verifyLocalFiles(
   });
 }
 
-/** A thread detects a file's compression by itself, so the record's claim needs a check of its own. */
+/** Compares the recorded compression with the detected one: worker threads ignore the record's value. */
 function checkCompression(record: ChainRecord, { compression, problems }: ChainFileReport): Finding[] {
   const recorded = record.file.compression;
   if (compression === recorded || problems.length > 0) return [];

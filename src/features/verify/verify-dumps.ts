@@ -42,7 +42,7 @@ async function readNodes(ctx: BaseContext, file: string): Promise<DumpContents> 
   try {
     databases = await readDumpFile(ctx.resolvePath(file), { queries, environment: ctx.childEnv, signal: ctx.signal });
   } catch (error) {
-    // Another dump may still show a violation.
+    // An unreadable file becomes a finding, because the other dumps may still show a violation.
     if (!(error instanceof LedgerholdError) || (error.kind !== 'violation' && error.kind !== 'unknown')) throw error;
     const { kind: level, message: text } = error;
     const remedy = level === 'violation' ? 'Use dumps of another night, and find out what cut this one.' : error.remedy;

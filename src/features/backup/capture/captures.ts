@@ -35,7 +35,7 @@ export interface LocalCaptures extends Captures {
   stop(reason: unknown): Promise<void>;
 }
 
-/** Runs captures in this process. The same capture has the same handle, so a repeated start finds the first one. */
+/** Runs captures in this process. Starting the same capture again returns the existing job's handle. */
 export function createLocalCaptures(
   getCapture: (component: string) => LocalCapture,
   onEvent: (component: string, event: CaptureEvent) => void,

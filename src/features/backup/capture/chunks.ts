@@ -44,7 +44,7 @@ async function readNewestChunkList(vault: Vault, node: string, component: string
   for await (const { value } of readManifestsNewestFirst(vault, node)) {
     const [artifact] = value.components.find((each) => each.component === component)?.artifacts ?? [];
     if (artifact === undefined) continue;
-    // Retention keeps the newest sets, so one that has expired is too old.
+    // Retention keeps the newest sets, so an expired set is too old for its chunks to be reused.
     if (!artifact.key.endsWith(CHUNK_LIST_SUFFIX) || (await readTombstone(vault, node, value.seq)) !== undefined)
       return undefined;
     return readOrAddFinding([], artifact.key, async () => {

@@ -22,7 +22,7 @@ export interface CaptureObserver {
   close(): Promise<void>;
 }
 
-/** Applies only to captures on this machine. */
+/** Options that apply only to captures on this machine, not to those on AWS. */
 export interface CaptureOptions {
   /** Default: `pg_dump`. */
   readonly dumper?: Dumper;
@@ -31,7 +31,7 @@ export interface CaptureOptions {
 }
 
 /**
- * The last three are sets that are sealed and kept, but do not count as good backups.
+ * The result of a set's backup. With the last three statuses, the set is sealed and kept, but is not a good backup.
  * - `SEALED_UNPROVEN`: the capture order could not be verified.
  * - `SEALED_WITHOUT_IDENTITIES`: the validator did not return its identities. The next run may get them.
  * - `SEALED_INCOMPLETE`: components that could not be captured were omitted.
@@ -129,6 +129,6 @@ function getSetStatus({ outcome, manifest }: BackupResult, omitted: readonly str
 const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): readonly string[] =>
   getSetLedger(protocol).listMissingFacts?.(manifest.value.facts) ?? [];
 
-/** Empty for a set that an earlier run sealed, because that run reported its risks. */
+/** Lists the risks of a new set. Empty if an earlier run sealed the set, because that run reported them. */
 const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
   outcome === 'sealed' ? (getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []) : [];

@@ -13,7 +13,7 @@ import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readBackup
 import { runExecution } from '../run-execution.ts';
 import { findOutdatedDeployment, listDeployedAddresses } from '../source-addresses.ts';
 
-/** The same value as in the input of a deployed node's schedule. */
+/** Seconds between polls of a capture. Equals the value that a deployed node's schedule passes to the workflow. */
 const POLL_SECONDS = 30;
 
 /**

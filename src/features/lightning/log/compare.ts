@@ -15,7 +15,7 @@ export function findDifferentTable(file: string, other: string): string | undefi
   return [...new Set([...tables, ...others])].find((table) => !isSame(table));
 }
 
-/** Omits the statistics tables of ANALYZE. */
+/** Lists the names of a database's tables, except the statistics tables of ANALYZE. */
 const listTables = (database: DatabaseSync): Set<string> =>
   new Set(
     database

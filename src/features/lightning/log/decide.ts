@@ -16,9 +16,9 @@ export interface IncomingWrite {
 /**
  * - `append`: the next version
  * - `replace`: the node has never committed the newest write, and sends another one for the same version
- * - `beside`: PRAGMAs alone. They lead to no new version, and replace nothing
+ * - `beside`: the write has only PRAGMAs, which produce no new version and replace nothing
  * - `repeat`: the newest record again, because the answer was lost
- * - `older`: the node's database is older than the log. It must never run
+ * - `older`: the node's database is older than the log, so the node must never run with that database
  * - `gap`: versions in between were never sent
  */
 export type Decision = 'append' | 'replace' | 'beside' | 'repeat' | 'older' | 'gap';

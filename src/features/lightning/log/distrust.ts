@@ -17,5 +17,5 @@ export function assertLogTrusted(folder: string): void {
   if (existsSync(file)) throw new LogDamaged(folder, readFileSync(file, 'utf8'));
 }
 
-/** Call this after the log has been reset. */
+/** Removes the marker that blocks the use of a log. Call only after the log has been reset. */
 export const clearDistrustMark = (folder: string): void => rmSync(join(folder, MARKER_FILE), { force: true });

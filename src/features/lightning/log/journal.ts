@@ -83,22 +83,22 @@ export class Journal {
   store(log: JournaledLog, entry: JournalEntry): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ ...entry, log, resolve, reject });
-      if (!this.#isBusy) void this.#drainQueue();
+      if (!this.#isBusy) void this.#commitWaitingEntries();
     });
   }
 
-  /** Close every log first. */
+  /** Closes the journal's files. Every log that uses the journal must be closed first. */
   close(): void {
     for (const file of this.#files) closeSync(file);
   }
 
-  async #drainQueue(): Promise<void> {
+  async #commitWaitingEntries(): Promise<void> {
     this.#isBusy = true;
     while (this.#waiting.length > 0) {
       const entries = this.#waiting;
       this.#waiting = [];
       try {
-        await this.#write(entries);
+        await this.#writeAndSyncBatch(entries);
         for (const { log, bytes } of entries) log.accept(bytes);
         for (const { resolve } of entries) resolve();
         this.#hasFailed = false;
@@ -114,7 +114,7 @@ export class Journal {
     this.#isBusy = false;
   }
 
-  async #write(entries: readonly PendingEntry[]): Promise<void> {
+  async #writeAndSyncBatch(entries: readonly PendingEntry[]): Promise<void> {
     let batch = encodeBatch({ epoch: this.#epoch, number: this.#number, entries });
     if (this.#position > 0 && this.#position + batch.length > this.#size && !this.#hasFailed) {
       await this.#switchFile();
@@ -130,7 +130,7 @@ export class Journal {
     for (const { log } of entries) this.#touched.add(log);
   }
 
-  /** Switches to the other file, once the logs have synced everything that it holds. */
+  /** Switches to the other journal file, once the logs have synced all entries of that file. */
   async #switchFile(): Promise<void> {
     const sync = (logs: ReadonlySet<JournaledLog>) => Promise.all([...logs].map((log) => log.sync()));
     // Retry a failed sync: the disk may have been full, and have space now.

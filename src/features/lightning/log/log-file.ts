@@ -50,13 +50,13 @@ export class LogFile implements JournaledLog {
 
   /** Resolves when all accepted bytes can be read from the file. */
   flush(): Promise<void> {
-    return this.#enqueue(() => this.#write());
+    return this.#enqueue(() => this.#writeBufferedChunks());
   }
 
   sync(): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#isClosed) return;
-      await this.#write();
+      await this.#writeBufferedChunks();
       await syncData(this.#fd);
     });
   }
@@ -70,7 +70,7 @@ export class LogFile implements JournaledLog {
     });
   }
 
-  async #write(): Promise<void> {
+  async #writeBufferedChunks(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     const bytes = Buffer.concat(this.#chunks);

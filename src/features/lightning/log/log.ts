@@ -92,7 +92,7 @@ export class WriteLog {
       if (decision === 'repeat') return;
       if (decision === 'older') throw createOlderDatabaseError(version, this.newest);
       if (decision === 'gap') throw createMissingVersionsError(version, this.newest);
-      await this.#store(record.bytes);
+      await this.#appendThroughJournal(record.bytes);
       this.#state.add(record);
     });
   }
@@ -116,7 +116,7 @@ export class WriteLog {
       finished.close().catch(() => undefined);
       // Stored atomically: `foreign_keys = OFF` without the `ON` after it would apply to every later write.
       const carried = Buffer.concat(this.#state.carried.map(({ bytes }) => bytes));
-      if (carried.length > 0) await this.#store(carried);
+      if (carried.length > 0) await this.#appendThroughJournal(carried);
       return { folder, files, next };
     });
   }
@@ -133,7 +133,7 @@ export class WriteLog {
     });
   }
 
-  async #store(bytes: Buffer): Promise<void> {
+  async #appendThroughJournal(bytes: Buffer): Promise<void> {
     if (this.#file.isBehind) await this.#file.flush();
     const file = relative(this.#journal.folder, getLogPath(this.folder, this.#file.number));
     await this.#journal.store(this.#file, { file, position: this.#file.end, bytes });

@@ -11,9 +11,9 @@ import { decodeStatements, type LogRecord, RECORD } from './record.ts';
 export interface RebuildRequest {
   readonly folder: string;
   readonly files: LogFiles;
-  /** The file to write. It is replaced. */
+  /** The database file to write. An existing file is replaced. */
   readonly to: string;
-  /** Leaves out the newest write. */
+  /** Omits the newest write, which the node may not have committed. */
   readonly toCommitted?: boolean;
 }
 

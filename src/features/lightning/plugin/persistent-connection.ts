@@ -35,7 +35,7 @@ export class PersistentConnection {
 
   /** Rejects as `Target.append` does. After a failure the next call uses a new connection. */
   async append(write: Write): Promise<void> {
-    const connection = this.#connection ?? (await this.#open());
+    const connection = this.#connection ?? (await this.#connectWithAutoReconnect());
     try {
       await connection.append(write);
     } catch (error) {
@@ -46,7 +46,7 @@ export class PersistentConnection {
   }
 
   async report(report: NodeReport): Promise<void> {
-    await (this.#connection ?? (await this.#open())).report(report);
+    await (this.#connection ?? (await this.#connectWithAutoReconnect())).report(report);
   }
 
   async close(): Promise<void> {
@@ -60,7 +60,7 @@ export class PersistentConnection {
     this.#isReconnecting = true;
     while (this.#connection === undefined && !this.#isClosed) {
       try {
-        await this.#open();
+        await this.#connectWithAutoReconnect();
       } catch (error) {
         if (isPermanentError(error)) break;
         await this.#ports.pause(RECONNECT_DELAY_MS);
@@ -69,7 +69,7 @@ export class PersistentConnection {
     this.#isReconnecting = false;
   }
 
-  #open(): Promise<Connection> {
+  #connectWithAutoReconnect(): Promise<Connection> {
     this.#opening ??= this.#ports
       .open()
       .then((connection) => {

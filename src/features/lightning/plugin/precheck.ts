@@ -156,7 +156,7 @@ async function compareVersions(replica: Replica, version: number, spool: string)
   return `the database has version ${version}, and ${source} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
 }
 
-/** Rethrows as a plain `Error`: an unreadable spool must block the start, unlike an unreachable replica. */
+/** Reads the spool's version range. Throws a plain `Error`, not `TargetAway`, so that a failure blocks the start. */
 function readSpooledVersions(spool: string): SpoolInfo['versions'] {
   try {
     return inspectSpool(spool)?.versions;

@@ -50,7 +50,7 @@ export function readSpoolReplica(folder: string): string | undefined {
 /** A summary of a spool's contents. */
 export interface SpoolInfo {
   readonly changes: number;
-  /** Bytes. */
+  /** The size of the spool in bytes. */
   readonly size: number;
   /** The versions of the oldest and newest change. Undefined if the spool is empty. */
   readonly versions: { readonly first: number; readonly newest: number } | undefined;
@@ -135,7 +135,7 @@ export class Spool {
     return this.#changes;
   }
 
-  /** Bytes. */
+  /** The size of the spool in bytes. */
   get size(): number {
     return this.#size;
   }
@@ -158,7 +158,7 @@ export class Spool {
       );
     if (this.#size + record.bytes.length > maxBytes)
       throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
-    this.#store(record);
+    this.#appendAndSyncRecord(record);
     state.add(record);
     this.#state = state;
     this.#mark.set(this.#number, this.#size, state.newest?.version ?? version);
@@ -171,7 +171,7 @@ export class Spool {
       at += record.bytes.length;
       yield record;
     }
-    this.#empty();
+    this.#clearByStartingNewLog();
   }
 
   /** Whether the replica with this pin has recorded that it may be missing spooled changes. */
@@ -181,8 +181,8 @@ export class Spool {
 
   /** Records which replica knows of this spool. Pass undefined if none does. */
   setKnownReplica(pin: string | undefined): void {
-    if (pin === undefined) rmSync(this.#knownFile, { force: true });
-    else if (!this.isKnownReplica(pin)) return replaceFileSync(this.#knownFile, pin);
+    if (pin === undefined) rmSync(this.#replicaPinFile, { force: true });
+    else if (!this.isKnownReplica(pin)) return replaceFileSync(this.#replicaPinFile, pin);
     syncFolderSync(this.folder);
   }
 
@@ -191,11 +191,11 @@ export class Spool {
     this.#mark.close();
   }
 
-  get #knownFile(): string {
+  get #replicaPinFile(): string {
     return join(this.folder, REPLICA_FILE);
   }
 
-  #store({ bytes }: LogRecord): void {
+  #appendAndSyncRecord({ bytes }: LogRecord): void {
     try {
       for (let written = 0; written < bytes.length; )
         written += writeSync(this.#fd, bytes, written, bytes.length - written, this.#size + written);
@@ -222,7 +222,7 @@ export class Spool {
   }
 
   /** Switches to a new file, so that the old file's acknowledged mark does not apply to it. */
-  #empty(): void {
+  #clearByStartingNewLog(): void {
     if (this.#size === 0) return;
     createLog(this.folder, this.#number + 1);
     closeSync(this.#fd);

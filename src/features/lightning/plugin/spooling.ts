@@ -20,7 +20,7 @@ export interface SpoolConfig {
   readonly folder: string;
   /** The pin of the replica. */
   readonly replica: string;
-  /** Undefined: the node always waits. */
+  /** When to spool. If undefined, the node always waits for the replica. */
   readonly policy: SpoolPolicy | undefined;
 }
 
@@ -66,10 +66,10 @@ export class Spooling {
 
   /** Opens the spool, which may have changes from an earlier worker. */
   async begin(): Promise<void> {
-    await this.#prepare();
+    await this.#reloadConfigAndOpenSpool();
   }
 
-  /** Throws as `Spool.add` does. Call this only while `spoolAfterMs` is finite. */
+  /** Adds a write to the spool, and throws the spool's errors. Call only while `spoolAfterMs` is finite. */
   add(write: Write): void {
     const { policy } = this.#currentConfig ?? {};
     if (this.#spool === undefined || policy === undefined) throw new TypeError('this node has no spool');
@@ -78,7 +78,7 @@ export class Spooling {
 
   /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
   async syncWithReplica(replica: SpoolReplica): Promise<Connection> {
-    const { policy, replica: pin } = await this.#prepare();
+    const { policy, replica: pin } = await this.#reloadConfigAndOpenSpool();
     const spool = this.#spool;
     if (spool !== undefined) await sendSpooledRecords(spool.drain(), replica);
     const { inVault, maySpool } = await replica.status();
@@ -110,7 +110,7 @@ export class Spooling {
     this.#currentConfig = undefined;
   }
 
-  async #prepare(): Promise<SpoolConfig> {
+  async #reloadConfigAndOpenSpool(): Promise<SpoolConfig> {
     const config = await this.#config();
     if (this.#spool?.folder !== config.folder) {
       this.#spool?.close();

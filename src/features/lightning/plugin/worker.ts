@@ -26,7 +26,7 @@ export async function runWorker({ input, output, ...ports }: WorkerOptions): Pro
 
   const handleRequest = async ({ id, method, params }: Message): Promise<void> => {
     if (method === REPORT_STOP) {
-      // Not awaited: a write that follows must not wait for it.
+      // Not awaited: the next write must not wait for the stop report.
       void forwarder
         .reportStop((params as { readonly version: number }).version)
         .then(() => output.write(serializeMessage({ id, result: {} })));

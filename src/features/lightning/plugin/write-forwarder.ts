@@ -45,7 +45,7 @@ export class WriteForwarder {
 
   constructor(ports: WriteForwarderPorts) {
     this.#ports = ports;
-    this.#target = new PersistentConnection({ pause: ports.pause, open: () => this.#open() });
+    this.#target = new PersistentConnection({ pause: ports.pause, open: () => this.#connectToReplica() });
   }
 
   /** Resolves when the write is on stable storage, however long that takes. Rejects if it never can be. */
@@ -62,7 +62,7 @@ export class WriteForwarder {
       spooling?.spool !== undefined &&
       this.#spoolAfterMs < Number.POSITIVE_INFINITY &&
       this.#trySpoolWrite(write) === undefined;
-    if (!isSpooled) await this.#deliver(write);
+    if (!isSpooled) await this.#retryReplicaUntilStoredOrSpooled(write);
     this.#version = write.version;
   }
 
@@ -82,7 +82,7 @@ export class WriteForwarder {
     return spooling === undefined || this.#refusal !== undefined ? Number.POSITIVE_INFINITY : spooling.spoolAfterMs;
   }
 
-  async #deliver(write: Write): Promise<void> {
+  async #retryReplicaUntilStoredOrSpooled(write: Write): Promise<void> {
     const { log, pause, spooling } = this.#ports;
     let waited = 0;
     let reminded: number | undefined;
@@ -139,7 +139,7 @@ export class WriteForwarder {
     return undefined;
   }
 
-  async #open() {
+  async #connectToReplica() {
     const before = this.#ports.spooling?.spool;
     // With a spool, no version is reported: the replica has yet to receive the spooled writes.
     const version = before === undefined ? this.#version : undefined;

@@ -4,7 +4,7 @@ import { replaceFileSync } from '../../../io/system/replace-file.ts';
 
 const getVaultVersionPath = (folder: string): string => join(folder, 'in-vault');
 
-/** How the shipper tells the replica the vault's version. Not synced: it is re-read from the vault at each start. */
+/** Writes the vault's version to a file for the replica. No fsync: each start reads the version from the vault. */
 export function writeVaultVersion(folder: string, version: number): void {
   if (readVaultVersion(folder) === version) return;
   replaceFileSync(getVaultVersionPath(folder), String(version), { durable: false });

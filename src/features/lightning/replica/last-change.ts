@@ -19,7 +19,7 @@ export class LastChange {
     return this.#at === 0 ? undefined : new Date(this.#at);
   }
 
-  /** Never throws: the change is stored already. */
+  /** Records the current time. Never throws, because the change itself is already stored. */
   touch(): void {
     const now = Date.now();
     if (Math.abs(now - this.#at) < PRECISION_MS) return;

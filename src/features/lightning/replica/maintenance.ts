@@ -79,16 +79,18 @@ export class LogMaintenance {
   /** Replaces the writes with a snapshot. Never rejects: on error all files are retained, and `failure` says why. */
   async compact(): Promise<void> {
     this.#isCompacting = true;
-    await this.#recordOutcome(() => this.#run(async () => ({ do: 'compact', ...(await this.#log().rotate()) })));
+    await this.#runAndRecordFailure(() =>
+      this.#runQueuedTaskInWorker(async () => ({ do: 'compact', ...(await this.#log().rotate()) })),
+    );
     this.#isCompacting = false;
   }
 
   /** Reads everything again, and rebuilds the newest state. Never rejects. */
   async verify(): Promise<void> {
     this.#tried = Date.now();
-    await this.#recordOutcome(async () => {
+    await this.#runAndRecordFailure(async () => {
       if (this.#log().newest === undefined) return;
-      const { file } = await this.#rebuildNewest('verified');
+      const { file } = await this.#rebuildIntoTemporaryFile('verified');
       await removeInSteps(file);
       writeFileSync(this.#verifiedFile, '');
     });
@@ -96,7 +98,7 @@ export class LogMaintenance {
 
   /** Rebuilds the newest state, and resolves to it as an open, unlinked file. */
   async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
-    const { file, version } = await this.#rebuildNewest(`asked-${performance.now()}`);
+    const { file, version } = await this.#rebuildIntoTemporaryFile(`asked-${performance.now()}`);
     const hash = createHash('sha256');
     await pipeline(createReadStream(file), hash);
     const state = { version, size: statSync(file).size, sha256: hash.digest('hex') as Sha256 };
@@ -107,7 +109,7 @@ export class LogMaintenance {
 
   /** Checks a database's integrity, and resolves to its version. Rejects with `RebuildFailed`. */
   check(file: string): Promise<number> {
-    return this.#run(() => ({ do: 'check', file }));
+    return this.#runQueuedTaskInWorker(() => ({ do: 'check', file }));
   }
 
   /**
@@ -118,9 +120,9 @@ export class LogMaintenance {
     other: string,
     { toCommitted }: { readonly toCommitted: boolean },
   ): Promise<string | undefined> {
-    const { file } = await this.#rebuildNewest('compared', toCommitted);
+    const { file } = await this.#rebuildIntoTemporaryFile('compared', toCommitted);
     try {
-      return await this.#run<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
+      return await this.#runQueuedTaskInWorker<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
     } finally {
       await removeInSteps(file);
     }
@@ -136,20 +138,20 @@ export class LogMaintenance {
     return join(this.#folder, 'verified');
   }
 
-  async #rebuildNewest(
+  async #rebuildIntoTemporaryFile(
     name: string,
     toCommitted = false,
   ): Promise<{ readonly file: string; readonly version: number }> {
     const folder = this.#folder;
     const file = join(this.#folder, name + UNFINISHED_SUFFIX);
-    const version = await this.#run(async () => {
+    const version = await this.#runQueuedTaskInWorker(async () => {
       await this.#log().flush();
       return { do: 'rebuild', folder, files: listLogFiles(folder), to: file, toCommitted };
     });
     return { file, version };
   }
 
-  async #recordOutcome(work: () => Promise<unknown>): Promise<void> {
+  async #runAndRecordFailure(work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
       this.#failure = undefined;
@@ -160,7 +162,7 @@ export class LogMaintenance {
     }
   }
 
-  #run<Task extends LogTask | Comparison = LogTask, Result = number>(
+  #runQueuedTaskInWorker<Task extends LogTask | Comparison = LogTask, Result = number>(
     prepare: () => Task | Promise<Task>,
   ): Promise<Result> {
     const work = this.#enqueue(async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { replaceFileSync } from '../../../io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 
-/** Holds the highest version the node is known to have reached. A log behind it may have revoked channel states. */
+/** The file with the highest version the node is known to have reached. An older log may have revoked states. */
 const NAME = 'newer-version';
 
 /** The version that is recorded in a node's folder, if it is ahead of `newest`. */
@@ -21,5 +21,5 @@ export function recordNewerVersion(folder: string, newest: number, version: numb
   return true;
 }
 
-/** Call this after a snapshot has reached the recorded version. */
+/** Removes the recorded version. Call only after a snapshot has reached that version. */
 export const clearNewerVersion = (folder: string): void => rmSync(join(folder, NAME), { force: true });

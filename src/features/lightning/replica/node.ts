@@ -82,14 +82,14 @@ export class ReplicatedNode {
       );
   }
 
-  /** Like `assertLease`, but also adopts a higher lease. Call this before any change. */
+  /** Throws `WriteRefused` for an outdated lease, and stores a higher one. Must be called before any change. */
   acceptLease(lease: number): void {
     this.assertLease(lease);
     // This is how a replacement replica learns the lease that the lost one had.
     if (lease > this.#lease.number) this.#lease.raise(lease);
   }
 
-  /** `isSpooled`: the change was made while the replica was unreachable, so it is not from an outdated database. */
+  /** Stores a change. `isSpooled`: the change comes from the node's spool, so its database is not outdated. */
   async append(lease: number, version: number, packed: Buffer, isSpooled = false): Promise<void> {
     const start = performance.now();
     this.acceptLease(lease);
@@ -97,7 +97,7 @@ export class ReplicatedNode {
     // PRAGMAs have the version of the change before them.
     const committed = arePragmas(packed) ? version : (version - 1) >>> 0;
     await this.recordReachedVersion(committed);
-    if (!isSpooled) this.#assertNotOlder(committed);
+    if (!isSpooled) this.#assertNotOlderThanReachedVersion(committed);
     await this.#requireLog().append(version, packed);
     this.#owner = findNodeId(packed) ?? this.#owner;
     this.#changed.touch();
@@ -116,7 +116,7 @@ export class ReplicatedNode {
 
   /** Durably records that the node has reached this version, if the log is missing it. */
   async recordReachedVersion(version: number): Promise<void> {
-    // From an empty or damaged log nothing is restored anyway.
+    // An empty or damaged log needs no such record, because nothing can be restored from that log.
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
     if (newest !== undefined && recordNewerVersion(this.#folder, newest, version))
       this.#warn(`ALARM: ${this.#describeLag()}. ${SNAPSHOT_REMEDY}`);
@@ -135,7 +135,7 @@ export class ReplicatedNode {
     // Throws before the lease changes: a damaged log cannot be restored, so the old node must be able to continue.
     const log = this.#requireLog();
     // A spool may have the missing versions.
-    if (!this.maySpool) this.#assertNotBehind();
+    if (!this.maySpool) this.#assertLogNotBehindNode();
     this.#lease.raise(this.#lease.number + 1);
     await log.flush();
     writeRestoredVersion(this.#folder, log.newest);
@@ -162,7 +162,7 @@ export class ReplicatedNode {
   async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     if (this.newest === undefined)
       throw new TargetAway(`the replica has no writes of ${this.name}`, 'Start the node with the plugin first.');
-    this.#assertNotBehind();
+    this.#assertLogNotBehindNode();
     return this.maintenance.openNewestState();
   }
 
@@ -180,8 +180,8 @@ export class ReplicatedNode {
     try {
       const version = await this.maintenance.check(this.uploadPath);
       assertSameNode(this.name, this.#owner, readDatabaseVars(this.uploadPath)?.nodeId);
-      this.#assertNotOlder(version);
-      const found = await this.#compare(version);
+      this.#assertNotOlderThanReachedVersion(version);
+      const found = await this.#compareUploadWithLog(version);
       // If the upload is one write behind, keep the log: only the node knows whether that write was committed.
       if (found !== 'behind') await this.#resetLog(version, found === 'damaged');
       clearNewerVersion(this.#folder);
@@ -231,7 +231,7 @@ export class ReplicatedNode {
    * Compares the uploaded database with the log's state at the same version, if the log has it. Resolves to `behind` if
    * that is the state before the newest write. Rejects with `WriteRefused` if the rows differ.
    */
-  async #compare(version: number): Promise<'newest' | 'behind' | 'damaged'> {
+  async #compareUploadWithLog(version: number): Promise<'newest' | 'behind' | 'damaged'> {
     if (!(this.#log instanceof WriteLog)) return 'damaged';
     const { newest, committed } = this.#log;
     if (newest === undefined || (version !== newest && version !== committed)) return 'newest';
@@ -262,13 +262,13 @@ export class ReplicatedNode {
     return `${this.name} has reached version ${newerVersion}, and the replica has only version ${this.newest}`;
   }
 
-  #assertNotBehind(): void {
+  #assertLogNotBehindNode(): void {
     const lag = this.#describeLag();
     if (lag !== undefined) throw new WriteRefused(lag, SNAPSHOT_REMEDY);
   }
 
   /** Throws `WriteRefused` if `version` is older than a version that the node reached but the log is missing. */
-  #assertNotOlder(version: number): void {
+  #assertNotOlderThanReachedVersion(version: number): void {
     const { newerVersion } = this;
     if (newerVersion === undefined || getVersionDelta(version, newerVersion) <= 0) return;
     throw new WriteRefused(

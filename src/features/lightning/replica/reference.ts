@@ -28,7 +28,7 @@ const PACKET = {
   compacted: 11,
 } as const;
 
-/** The reference plugin has no leases, so it always gets the first one, and a restore locks it out. */
+/** The reference plugin has no leases, so it always uses lease 1. A restore therefore blocks its writes. */
 const LEASE = 1;
 
 /**
@@ -73,7 +73,7 @@ class ReferenceSession {
       try {
         await this.#handlePacket(header[0] ?? 0, header.readUInt32BE(1));
       } catch (error) {
-        this.#send(PACKET.refused, encodeUint32(this.#node.newest ?? 0));
+        this.#sendPacket(PACKET.refused, encodeUint32(this.#node.newest ?? 0));
         throw error;
       }
     }
@@ -91,15 +91,15 @@ class ReferenceSession {
     const { newest = 0, committed } = this.#node;
     switch (type) {
       case PACKET.change:
-        return this.#send(PACKET.acknowledged, encodeUint32(await this.#receiveChange(length)));
+        return this.#sendPacket(PACKET.acknowledged, encodeUint32(await this.#receiveAndAppendChange(length)));
       case PACKET.snapshot:
-        return this.#send(PACKET.acknowledged, encodeUint32(await this.#receiveSnapshot(length)));
+        return this.#sendPacket(PACKET.acknowledged, encodeUint32(await this.#receiveSnapshotAndResetLog(length)));
       case PACKET.rewind:
         // Nothing is done: the next change has the version of the newest one, and replaces it.
         if ((await this.#incoming.read(length)).readUInt32BE() !== committed) throw new RangeError('too far');
-        return this.#send(PACKET.acknowledged, encodeUint32(committed));
+        return this.#sendPacket(PACKET.acknowledged, encodeUint32(committed));
       case PACKET.requestMetadata:
-        return this.#send(
+        return this.#sendPacket(
           PACKET.metadata,
           encodeUint32(1),
           encodeUint32(newest),
@@ -107,17 +107,17 @@ class ReferenceSession {
           Buffer.alloc(8),
         );
       case PACKET.restore:
-        return this.#restore();
+        return this.#sendNewestDatabase();
       case PACKET.compact:
         // The node waits for this response, so the compaction runs in the background.
         void this.#node.maintenance.compact();
-        return this.#send(PACKET.compacted, Buffer.from('{"started": true}'));
+        return this.#sendPacket(PACKET.compacted, Buffer.from('{"started": true}'));
       default:
         throw new RangeError(`a packet of type ${type}`);
     }
   }
 
-  async #receiveChange(length: number): Promise<number> {
+  async #receiveAndAppendChange(length: number): Promise<number> {
     if (length > MAX_FRAME_BYTES) throw new RangeError(`a change of ${length} bytes`);
     const version = (await this.#incoming.read(4)).readUInt32BE();
     const text = inflateSync(await this.#incoming.read(length - 4), { maxOutputLength: MAX_FRAME_BYTES }).toString();
@@ -127,7 +127,7 @@ class ReferenceSession {
     return version;
   }
 
-  async #receiveSnapshot(length: number): Promise<number> {
+  async #receiveSnapshotAndResetLog(length: number): Promise<number> {
     this.#node.acceptLease(LEASE);
     const version = (await this.#incoming.read(4)).readUInt32BE();
     try {
@@ -143,15 +143,15 @@ class ReferenceSession {
   }
 
   /** Sends the newest state as one snapshot. */
-  async #restore(): Promise<void> {
+  async #sendNewestDatabase(): Promise<void> {
     if (this.#node.maySpool) throw new RangeError('only the spool of the node has its newest changes');
     const { state, file } = await this.#node.openNewestState();
     const chunks = await Array.fromAsync(file.createReadStream().pipe(createDeflate({ level: 1 })));
-    this.#send(PACKET.snapshot, encodeUint32(state.version), ...chunks);
-    this.#send(PACKET.done);
+    this.#sendPacket(PACKET.snapshot, encodeUint32(state.version), ...chunks);
+    this.#sendPacket(PACKET.done);
   }
 
-  #send(type: number, ...payload: readonly Buffer[]): void {
+  #sendPacket(type: number, ...payload: readonly Buffer[]): void {
     const header = Buffer.alloc(5);
     header[0] = type;
     header.writeUInt32BE(

@@ -2,7 +2,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFileSync } from '../../../io/system/replace-file.ts';
 
-/** Holds the version at the last restore. An old node that returns with a higher one ran on without its plugin. */
+/**
+ * The file with the version at the last restore. An old node that returns with a higher version has kept running
+ * without its plugin.
+ */
 const NAME = 'restored';
 
 export function readRestoredVersion(folder: string): number | undefined {

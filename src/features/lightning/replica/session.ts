@@ -85,10 +85,10 @@ export class Session implements Writer {
       // The client speaks another protocol.
       this.end();
     }
-    if (!this.#isBusy) void this.#drainQueue();
+    if (!this.#isBusy) void this.#answerWaitingFrames();
   }
 
-  async #drainQueue(): Promise<void> {
+  async #answerWaitingFrames(): Promise<void> {
     this.#isBusy = true;
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
       this.#socket.write(await this.#handleFrame(next).catch(encodeErrorFrame));

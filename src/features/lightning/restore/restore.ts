@@ -132,7 +132,7 @@ async function querySpool(
   }
 }
 
-/** Sends the replica what only the spool has. The spool stays as it is. */
+/** Sends the replica the changes that only the spool has, without changing the spool. Closes the connection. */
 async function sendSpool(
   folder: string,
   replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>,

@@ -41,7 +41,7 @@ export class VaultNode extends ReplicatedNode {
 
   /** Resolves when new writes can follow those in the vault. Rejects with `WriteRefused` if they never can. */
   open(): Promise<VaultWrites> {
-    this.#writes ??= this.#open().catch((error: unknown) => {
+    this.#writes ??= this.#openWriteStreamAndShipLog().catch((error: unknown) => {
       this.#writes = undefined;
       throw error;
     });
@@ -50,8 +50,8 @@ export class VaultNode extends ReplicatedNode {
 
   /** Ships the new part of the log to the vault. Never rejects: single writes do not depend on it. */
   async ship(): Promise<void> {
-    await this.#storeNewerVersion()
-      .then(() => this.#ship())
+    await this.#storeReachedVersionMarker()
+      .then(() => this.#shipLogToVault())
       .catch((error: unknown) => this.#options.warn(getErrorMessage(error)));
   }
 
@@ -67,10 +67,10 @@ export class VaultNode extends ReplicatedNode {
   /** Also records the version in the vault: this machine may be lost before the next snapshot. */
   override async recordReachedVersion(version: number): Promise<void> {
     await super.recordReachedVersion(version);
-    await this.#storeNewerVersion();
+    await this.#storeReachedVersionMarker();
   }
 
-  /** Always throws: the flag would be lost with this machine, and a restore from the vault would miss the spool. */
+  /** Always throws: the spool flag would be lost with this machine, and a restore from the vault would miss writes. */
   override allowSpool(): void {
     throw new WriteRefused(
       `${this.name} waits for a vault, so it cannot continue alone`,
@@ -93,7 +93,7 @@ export class VaultNode extends ReplicatedNode {
     await this.#assertUploadNotOlder(writes);
     const version = await super.resetFromUpload();
     // A restore must find this database before the writes that follow it.
-    await this.#ship();
+    await this.#shipLogToVault();
     await writes.store({ version, bytes: Buffer.alloc(0) });
     this.#writes = Promise.resolve(writes);
     return version;
@@ -109,21 +109,21 @@ export class VaultNode extends ReplicatedNode {
   }
 
   /** Stores an empty entry with a version that the earlier entries do not reach, which blocks recovery from them. */
-  async #storeNewerVersion(): Promise<void> {
+  async #storeReachedVersionMarker(): Promise<void> {
     const version = this.newerVersion;
     if (version === undefined) return;
     const writes = await this.open();
     if (writes.version !== version) await writes.store({ version, bytes: Buffer.alloc(0) });
   }
 
-  async #open(): Promise<VaultWrites> {
+  async #openWriteStreamAndShipLog(): Promise<VaultWrites> {
     const { writer } = this.#options;
     const writes = await VaultWrites.open(writer);
     const shipped = await findResumePoint(this.#options);
     for (const version of [writes.version, shipped?.header.version ?? undefined])
       if (version !== undefined && getVersionDelta(this.newerVersion ?? this.newest ?? 0, version) > 0)
         throw createRolledBackError(this.name, version);
-    await this.#ship();
+    await this.#shipLogToVault();
     return writes;
   }
 
@@ -134,7 +134,7 @@ export class VaultNode extends ReplicatedNode {
     throw createRolledBackError(this.name, version);
   }
 
-  #ship(): Promise<void> {
+  #shipLogToVault(): Promise<void> {
     return this.#enqueueShipment(async () => {
       const { folder, writer, signedBy } = this.#options;
       const newest = this.#shipped ?? (await findResumePoint(this.#options));

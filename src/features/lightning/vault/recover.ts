@@ -71,7 +71,7 @@ async function rebuildNewest(
       throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
     if (ahead < 0)
       throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
-    // One ahead is fine: the newest write may have been shipped before it was stored as a single write.
+    // The database may be one version ahead: the newest write may have been shipped before its single entry.
     if (ahead > 1)
       throw new NothingToRecover(location.node, location.vault.url, 'the node continued without waiting for it');
     return version;
@@ -136,7 +136,7 @@ async function addWrites(folder: string, files: LogFiles, { location, last, decr
   for (const entry of entries.reverse()) {
     const record = decodeRecord(await decryptPayload(entry, decrypt));
     if (record === undefined) continue;
-    // A write that is already in the snapshot cannot be replayed. One at the end of the log just replaces itself.
+    // Writes in the snapshot must not be replayed. Repeating the log's last write is harmless: it replaces itself.
     const ahead = getVersionDelta(version, record.version);
     if (ahead > 0 || (ahead === 0 && (written !== undefined || record.kind === RECORD.pragmas)))
       appendFileSync(log, record.bytes);

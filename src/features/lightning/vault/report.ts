@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { replaceFileSync } from '../../../io/system/replace-file.ts';
 import type { VaultCheck } from '../ports.ts';
 
-/** In the node's folder. `ship` writes it, and the replica reports its content to the node. */
+/** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */
 const NAME = 'vault.json';
 
 /** Undefined if the file is missing, corrupt, or about another vault than `url`. The next check starts over. */

@@ -18,7 +18,7 @@ export class VaultWrites {
   readonly #writer: LogWriter;
   #newest: Entry | undefined;
   /** An entry whose upload was not confirmed, and may or may not have been stored. */
-  #open: Entry | undefined;
+  #unconfirmedEntry: Entry | undefined;
   readonly #enqueue = pLimit(1);
 
   private constructor(writer: LogWriter, newest: Entry | undefined) {
@@ -43,8 +43,8 @@ export class VaultWrites {
   /** Resolves when the vault has the write. Rejects with `WriteRefused` if another machine has taken over the node. */
   store({ version, bytes }: Pick<LogRecord, 'version' | 'bytes'>): Promise<void> {
     return this.#enqueue(async () => {
-      if (this.#open !== undefined) await this.#put(this.#open);
-      await this.#put(await buildWriteEntry(this.#writer, this.#newest, { version, bytes }));
+      if (this.#unconfirmedEntry !== undefined) await this.#putEntryUnlessTakenOver(this.#unconfirmedEntry);
+      await this.#putEntryUnlessTakenOver(await buildWriteEntry(this.#writer, this.#newest, { version, bytes }));
     });
   }
 
@@ -53,14 +53,14 @@ export class VaultWrites {
     return this.#enqueue(async () => undefined);
   }
 
-  async #put(entry: Entry): Promise<void> {
-    this.#open = entry;
+  async #putEntryUnlessTakenOver(entry: Entry): Promise<void> {
+    this.#unconfirmedEntry = entry;
     if (!(await putEntry(this.#writer, entry))) {
       const stored = await this.#writer.vault.get(getLightningKey(entry.header.node, entry.header.n), MAX_ENTRY_BYTES);
       if (stored === undefined || sha256(stored) !== entry.sha256) throw createOtherMachineError(this.#writer.node);
     }
     this.#newest = entry;
-    this.#open = undefined;
+    this.#unconfirmedEntry = undefined;
   }
 }
 

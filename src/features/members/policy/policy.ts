@@ -148,7 +148,7 @@ function findLocation(account: string, given: string | undefined, { bucket = '',
   return region === undefined ? undefined : { account, region };
 }
 
-/** The statement for an existing key, because a template does not change its policy. */
+/** Builds the statement that the member must add to an existing KMS key, whose policy a template cannot change. */
 function buildExistingKeyStatement(spec: MemberBucketSpec, location: AwsLocation | undefined, partition: string) {
   const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
   if (at === undefined) return undefined;

@@ -12,8 +12,8 @@ export const TEMPLATES = ['cdk', 'cloudformation', 'terraform', 'json'] as const
 export type TemplateKind = (typeof TEMPLATES)[number];
 
 /**
- * The lines of a member's template. `location`: the member's account and Region, if known. `partition`: that of
- * both member and operator. The kind `json` gives only the bucket policy.
+ * Formats a member's template as lines. `location` is the member's account and Region, if known. `partition` is the
+ * AWS partition of both member and operator. The kind `json` gives only the bucket policy.
  */
 export function formatMemberTemplate(
   kind: TemplateKind,
