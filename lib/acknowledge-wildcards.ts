@@ -25,7 +25,7 @@ function importToken(stack: Stack, token: IResolvable): unknown {
   return strong ? Stack.of(token.target).exportValue(token) : publishStackOutput(token);
 }
 
-/** Creates the stack output that a weak cross-stack reference reads. CDK reuses it instead of creating its own. */
+/** Creates the stack output that a weak cross-stack reference reads. CDK reuses the output instead of creating its own. */
 function publishStackOutput(reference: Reference): string {
   const producer = Stack.of(reference.target);
   const scope = (producer.node.tryFindChild('Publish') as Construct | undefined) ?? new Construct(producer, 'Publish');

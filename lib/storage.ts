@@ -159,7 +159,7 @@ export class Storage extends Construct {
   }
 
   /**
-   * Only for retention. In a bucket with versions a deleted object is hidden first, and the lifecycle rule removes it.
+   * Lets retention delete artifacts. In the versioned bucket that only hides them, until the lifecycle rule runs.
    */
   grantRemoval(role: Role): void {
     allow(role, {

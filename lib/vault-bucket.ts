@@ -18,7 +18,7 @@ const privateBucketProps = {
   blockPublicAccess: BlockPublicAccess.BLOCK_ALL,
   enforceSSL: true,
   minimumTLSVersion: 1.2,
-  // Deleted only if its creation fails. Otherwise each failed attempt would leave keys and names behind.
+  // A bucket is deleted only if the stack's creation fails. Otherwise each failed attempt would leave one behind.
   removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
 };
 

@@ -16,7 +16,7 @@ export interface ChainAccess {
 /** Lambda allows 4 KB for all environment variables together. */
 const MAX_CHAINS_BYTES = 3_300;
 
-/** The validators do not fit into a Lambda's environment. */
+/** Thrown if a chain's validator addresses do not fit into a Lambda's environment. */
 export const ChainTooWide = defineError('ChainTooWide', 'usage');
 
 export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPlacement | undefined): ChainAccess {

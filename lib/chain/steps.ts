@@ -109,7 +109,7 @@ class ExportRange extends StepLambda<typeof exportRange> {
       // A file of 100,001 blocks takes 30 s at 3,400 blocks a second, and 2 minutes with blocks of 12 KB.
       timeout: Duration.minutes(15),
       ...(genesis && { list: genesis }),
-      // One full CPU, because it verifies and compresses all blocks.
+      // One full CPU, because this step verifies and compresses all blocks.
       memoryMiB: 1769,
       vpc: access.vpc,
       environment: { ...storage.lockingEnvironment, CHAINS: access.chains },

@@ -42,7 +42,7 @@ const NODE_RESTART_RETRY = {
   maxDelay: Duration.seconds(60),
 } as const;
 
-/** 200 files take 7 hours if each takes 2 minutes, as on a slow node. */
+/** Long enough for 200 files, which take 7 hours on a slow node that needs 2 minutes for each. */
 const MAX_RUN_DURATION = Duration.hours(12);
 
 /** One chain backup run: agrees on an end block, exports the files one by one, and seals the history. */

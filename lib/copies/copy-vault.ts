@@ -16,7 +16,7 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       step: copyVault,
       roleName: getSecondVaultRoleName(storage.network, storage.namedRegion),
       timeout: Duration.minutes(14),
-      // One full CPU, because it hashes all that it copies. Its memory also holds the digests of every set.
+      // One full CPU, because this step hashes all that it copies. The memory also holds the digests of every set.
       memoryMiB: 1769,
       environment: {
         ...storage.lockingEnvironment,

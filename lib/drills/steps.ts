@@ -110,7 +110,7 @@ class DrillClean extends StepLambda<typeof drillClean> {
   }
 }
 
-/** Reads the set's files in the vault, and cannot write. Only this role can decrypt them, if the config allows it. */
+/** Reads a set's files, with no write access. Only this role can decrypt them, and only if the config allows it. */
 class DrillOpen extends StepLambda<typeof drillOpen> {
   constructor(scope: Construct, { storage, decrypts }: DrillStepsProps) {
     super(scope, 'DrillOpen', {

@@ -21,7 +21,7 @@ interface PageState {
 const runState = createStateRefs<OutputsOf<ListMembers['step']>>();
 const pageState = createStateRefs<PageState>();
 
-/** Each page has forty starts. In most Regions Step Functions allows an account 800 at once, and then 150 a second. */
+/** A page starts 40 executions. In most Regions Step Functions allows a burst of 800 starts, then 150 a second. */
 const PAGE_CONCURRENCY = 4;
 
 /** At most 1 + 2 + 4 + 8 + 16 = 31 s, enough for AWS to end the throttling of an account. */

@@ -85,7 +85,7 @@ export class DumpTasks extends Construct {
     });
   }
 
-  /** Docker builds the image when the stack is deployed, not before. */
+  /** Defines the dump task's image. Docker builds it when the stack is deployed, not before. */
   #createImage(): ContainerImage {
     if (this.node.tryGetContext(UNBUNDLED) === true) return createPlaceholderImage(this);
     return ContainerImage.fromAsset(bundleDumpTask(), { platform: Platform.LINUX_AMD64 });

@@ -38,7 +38,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, perfor
     .configureOutput({
       writeOut: (text) => void streams.stdout.write(text),
       writeErr: (text) => void (json || streams.stderr.write(text)),
-      // Our own message has a remedy.
+      // Suppresses commander's error message, because ours also has a remedy.
       outputError: () => {},
     })
     .addHelpText('afterAll', formatExitCodes())

@@ -58,14 +58,14 @@ async function dispatch(args: readonly string[], deps: CliDeps, signal: AbortSig
   return result.exit;
 }
 
-/** Read before parsing, because usage errors also depend on these flags. */
+/** Reads `--json` and `--quiet` before parsing, because they also decide how usage errors are printed. */
 const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
   config: '',
   json: args.includes('--json'),
   quiet: args.includes('--quiet'),
 });
 
-/** `help backup` is `backup --help`. */
+/** Rewrites `help backup` to `backup --help`. */
 const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
   first === 'help' ? [...rest, '--help'] : [...(first === undefined ? [] : [first]), ...rest];
 

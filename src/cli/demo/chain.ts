@@ -21,7 +21,7 @@ import { DEMO_FILES, type DemoSetup } from './setup.ts';
 /** Few blocks, so that the demo is quick and has several files. */
 const HEIGHTS = { first: 100, second: 150 };
 
-/** Undefined, with a note, if no node for a chain is installed. */
+/** Runs the chain part of the demo. Prints a note and returns undefined if anvil is not installed. */
 export async function showChain({ cli, chain }: DemoSetup, show: RunStep): Promise<ChainResults | undefined> {
   if (chain === undefined) {
     for (const line of formatChainSkipped()) cli.note(line);
@@ -48,7 +48,7 @@ export async function showChain({ cli, chain }: DemoSetup, show: RunStep): Promi
   return { first, stalled, second, members, verify, drill: await showDrill(cli, show) };
 }
 
-/** The run must end with `ConsensusStalled`. Throws any other error. */
+/** Runs a backup that is expected to stall, and returns `ConsensusStalled` as a result. Rethrows other errors. */
 async function expectStalledBackup(run: () => Promise<CommandResult>): Promise<CommandResult> {
   try {
     return await run();

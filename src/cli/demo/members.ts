@@ -16,7 +16,7 @@ async function registerMember(cli: CliContext, show: RunStep, member: string): P
   await show(`members: ${member} registers its own folder, which is checked`, 0, () => runAdd(cli, flags, [member]));
 }
 
-/** The first members join, and get all files. */
+/** Registers the first two members, and delivers all files to them. */
 export async function showMembersJoin(cli: CliContext, show: RunStep): Promise<void> {
   for (const member of FIRST) await registerMember(cli, show, member);
   await show('deliver: every file of the chain, to both', 0, () => runDeliver(cli, {}));

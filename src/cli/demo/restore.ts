@@ -9,7 +9,7 @@ import { DEMO_FILES, DEMO_FOLDER, type DemoSetup } from './setup.ts';
 /** The node counts as working again once it has processed this many updates after the restore. */
 const ENOUGH_UPDATES = 20n;
 
-/** The node loses tables, is restored from the newest set, and works again. Undefined, with a note, without PostgreSQL. */
+/** Drops the node's tables, restores the newest set, and restarts the node. Skipped with a note on PGlite. */
 export async function showRestore({ cli, network }: DemoSetup, show: RunStep): Promise<RestoreResults | undefined> {
   const { engine } = network;
   if (engine.kind === 'pglite') {

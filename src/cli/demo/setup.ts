@@ -119,7 +119,7 @@ async function startEngine({ signal }: CliContext): Promise<Engine> {
 }
 
 function buildSecretVariables({ engine, client }: DemoNetwork): Record<string, string> {
-  // PGlite has no address. This one appears in receipts, and is never called.
+  // PGlite has no URL. The placeholder URL appears in receipts, and is never connected to.
   const getUrl = (database: string) =>
     engine.kind === 'postgres' ? engine.server.url(database) : `postgres://demo@in-this-process/${database}`;
   return {

@@ -54,7 +54,7 @@ function createLine(name: string): Line {
   const show = () => {
     if (wrapper === undefined) return;
     wrapper.title = title;
-    // Listr2 starts them all at once.
+    // Listr2 starts all tasks at once, so the displayed state is set here.
     wrapper.task.state$ = begun ? ListrTaskState.STARTED : ListrTaskState.WAITING;
   };
   const draw = (text: string) => {

@@ -62,5 +62,5 @@ export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): S
 /** Clears a terminal. */
 const CLEAR = '\u001b[2J\u001b[H';
 
-/** JSON has no integers beyond 2^53, so they become text, as in the vault. */
+/** Writes a bigint as a string, as the vault does, because JSON numbers lose precision beyond 2^53. */
 const replaceBigint = (_key: string, value: unknown): unknown => (typeof value === 'bigint' ? value.toString() : value);

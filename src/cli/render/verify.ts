@@ -62,7 +62,7 @@ function formatSummary({ vault, mode, report: { status, sets, chains, members } 
   return `${label}: ${counts.join(', ')}${rest} in ${vault} (${extent})`;
 }
 
-/** `2 of 3 sets`. */
+/** Formats how many reports are proven, such as `2 of 3 sets`. */
 const formatShare = (reports: readonly { readonly status: string }[], noun: string): string =>
   `${reports.filter(({ status }) => status === 'proven').length} of ${formatCount(reports.length, noun)}`;
 

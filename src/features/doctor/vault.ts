@@ -20,7 +20,7 @@ export const vaultCheck: Check = {
         'Name another vault, or correct `network`.',
       );
     }
-    // Writes the same bytes again: a store with conditional writes refuses, and any other store loses nothing.
+    // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [fail(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]

@@ -79,7 +79,7 @@ async function runAndLogFailure(
   }
 }
 
-/** Delivers to members of `among` that are due and have no running delivery. */
+/** Delivers to the members that `isSelected` accepts, that are due, and that have no running delivery. */
 async function deliverToDueMembers(round: Round, isSelected: (member: string) => boolean): Promise<void> {
   const { registry, ctx, signal, inFlight } = round;
   const claimed = new Set<string>();
@@ -98,7 +98,7 @@ async function deliverToDueMembers(round: Round, isSelected: (member: string) =>
     inFlight.delete(member);
     if (!wasSkipped || signal.aborted) return;
     const followUp = deliverToDueMembers(round, (id) => id === member);
-    // Awaited at the end, with the others.
+    // Avoids an unhandled rejection. The `finally` block below awaits all follow-up deliveries.
     followUp.catch(() => {});
     followUps.push(followUp);
   };

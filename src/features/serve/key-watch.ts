@@ -9,7 +9,7 @@ type KeyInspector = (key: string) => Promise<KmsKeyStatus>;
 
 /**
  * Creates a check that raises KEY_ENDANGERED for each node whose retained sets need a KMS key that is disabled or will be
- * deleted. `look` defaults to KMS with this machine's credentials. The check rejects only when `signal` aborts.
+ * deleted. `inspectKey` defaults to KMS with this machine's credentials. The check rejects only when `signal` aborts.
  */
 export function createKeyWatch(
   ctx: Pick<ServeContext, 'vault' | 'clock' | 'report'>,

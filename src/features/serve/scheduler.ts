@@ -57,7 +57,7 @@ export async function runSchedulerOnce(
     await ports.ping(signal);
     isPinging = false;
   };
-  // Checked before the runs, because their pings report that no alarm is raised.
+  // Replication is checked before the runs, because a ping after a run reports that no alarm is raised.
   await checkReplication(ports, signal);
   const results = await Promise.all(nodes.map((node) => limit(() => runDueSlots(node, { ...ports, ping }, signal))));
   const ends = results.flat();
@@ -206,7 +206,7 @@ async function checkVault(node: ServedNode, startedAt: Date | undefined, ports: 
   await checkAge(node, startedAt, ports, signal);
 }
 
-/** Raises or clears RPO_EXCEEDED. `began`: when this process started; undefined if it only does what is due once. */
+/** Raises or clears RPO_EXCEEDED. `startedAt` is when this process started; undefined with `serve --once`. */
 async function checkAge(node: ServedNode, startedAt: Date | undefined, ports: ServePorts, signal: AbortSignal) {
   const { alarms, clock, readLastVerifiedTime } = ports;
   const { name } = node;

@@ -17,7 +17,7 @@ export interface ServeResult {
   readonly slots: readonly ServedSlot[];
   /** The errors of all failed slots. */
   readonly errors: readonly unknown[];
-  /** What is wrong with the sets of the other slots, the worst first. */
+  /** What is wrong with the sealed sets of the slots that did not fail, the worst first. */
   readonly shortcomings: readonly SetBackupStatus[];
 }
 

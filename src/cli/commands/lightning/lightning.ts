@@ -9,7 +9,7 @@ import { defineShip } from './ship.ts';
 import { defineSnapshot } from './snapshot.ts';
 import { defineStatus } from './status.ts';
 
-/** In the order in which a new user needs them. */
+/** The `lightning` subcommands, in the order in which a new user needs them. */
 const SUBCOMMANDS = {
   replica: defineReplica,
   setup: defineSetup,

@@ -19,7 +19,7 @@ interface OnlyFlags extends VaultAccess, FenceFlags {
   readonly identity?: string;
 }
 
-/** `restore --only`. Its options also apply to the subcommands. */
+/** Defines `restore --only`, which extracts one component. These options also apply to the subcommands of `restore`. */
 export function defineOnly(command: Command, act: HandlerFactory): void {
   addFenceOptions(command)
     .option(

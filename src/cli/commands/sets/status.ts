@@ -11,7 +11,7 @@ interface Options {
   readonly watch?: boolean;
 }
 
-/** Not shorter, because each refresh of a vault in a bucket costs several requests. */
+/** How often `--watch` refreshes. Not more often, because each refresh of an S3 vault costs several requests. */
 const WATCH_INTERVAL_MS = 5000;
 
 export function define(command: Command, act: HandlerFactory): void {

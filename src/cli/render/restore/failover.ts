@@ -47,7 +47,7 @@ export function formatFailover({ plan, assessment, file, check, repair }: Failov
   ];
 }
 
-/** The check also records the undone events. Without that, a later plan could choose a set that has them. */
+/** `restore check` also records the undone events. Without that record a later plan could choose a set with them. */
 const formatCheckStep = (check: string | undefined): string[] =>
   check === undefined
     ? []

@@ -55,7 +55,7 @@ const GIGABYTE = 1e9;
 const DUMPED_SHARE = 0.1;
 
 /**
- * Estimates the monthly cost on AWS from the newest sets. `file` has prices that override the built-in ones. Undefined if no
+ * Estimates the monthly cost on AWS from the newest sets. A prices file overrides the built-in prices. Undefined if no
  * part of the network is on AWS. Rejects with `UsageError` if the prices are invalid.
  */
 export async function estimateNetworkCost(

@@ -18,7 +18,7 @@ export interface ChainStatus extends ChainBackupStatus {
   readonly rpoSeconds: number | undefined;
 }
 
-/** Reads a chain's status. Its schedule is the one in the vault, which overrides the config's. */
+/** Reads a chain's status. A schedule stored in the vault overrides the schedule in the config. */
 export async function readChainStatus(
   vault: Vault,
   node: EthereumNode,

@@ -62,7 +62,7 @@ const NodeStatusJson = z.object({
   /** Null if the archived logs could not be queried. */
   rpoByLogSeconds: z.record(z.string(), z.number()).nullable().optional(),
   inProgress: z.object({ run: z.string(), since: z.string(), step: z.string() }).nullable(),
-  /** The error for which Step Functions could not be queried. */
+  /** Why Step Functions could not be queried. */
   unasked: z.string().optional(),
   /** Null if the database servers could not be queried. */
   leftDatabases: z.array(LeftDatabaseJson).nullable(),

@@ -32,7 +32,7 @@ export interface NodeStatus extends NodeBackupStatus, ExternalState {
   readonly inProgress: RunProgress | undefined;
   /** The age of the newest set. */
   readonly age?: SetAge;
-  /** The error for which Step Functions could not be queried. */
+  /** Why Step Functions could not be queried. */
   readonly executionsError?: string;
 }
 
